@@ -116,8 +116,11 @@ export interface ServerDeps {
   readonly ownsProcess?: boolean;
   /** Called on every memory check, which runs at least twice a second unless the server is idle. */
   readonly onMemoryCheck?: ((core: ZooKeeperServer) => void) | undefined;
-  /** Called before `closed` resolves if the disk has failed, and a restart is safe once the disk works. */
-  readonly onRestartable?: () => void;
+  /**
+   * Called before `closed` resolves if the disk has failed, and a restart is safe once the disk works.
+   * `saveTree` writes a final snapshot, for the case that logs are deleted in the meantime.
+   */
+  readonly onRestartable?: (saveTree: () => Promise<void>) => void;
   /** Test hooks. Set only for a test server or a member of `zabra ensemble`. */
   readonly testHooks?: TestHooks;
   /** Set only by `zabra observe`. */
@@ -480,7 +483,7 @@ export class Server {
       .catch((error: unknown) => this.#log.error({ err: error }, "failed to close the transaction log"));
     this.#flusher.run();
     await Promise.all([this.#clientListener.shutdown(), this.#httpServers.close()]);
-    await this.#member?.peer.saveFinalSnapshot();
+    if (!this.#lifecycle.hasFailed) await this.#saveFinalSnapshot(false);
     await this.#auditLog?.close();
     this.#disk.release();
     this.#flusher.stop();
@@ -490,23 +493,36 @@ export class Server {
   }
 
   /** Releases all resources after a failure. Nothing is received or sent after this point. */
-  #tearDown(onRestartable: ServerDeps["onRestartable"]): Promise<void> {
+  async #tearDown(onRestartable: ServerDeps["onRestartable"]): Promise<void> {
     this.#auditLog?.logServerEvent("serverStop", "invoked");
     this.#stopTimers();
     this.#flusher.stop();
     this.#stateMachines.core?.stop();
-    const shutdownTasks = [
-      this.#clientListener.destroy(),
-      this.#member?.stop() ?? Promise.resolve(),
-      this.#disk.closeAfterFailure(onRestartable),
+    const stopTasks = [this.#clientListener.destroy(), this.#member?.stop() ?? Promise.resolve()];
+    const recoveryPromise = this.#disk.closeAfterFailure(onRestartable !== undefined);
+    await Promise.allSettled([
+      ...stopTasks,
       this.#httpServers.close(),
       this.#auditLog?.close() ?? Promise.resolve(),
-    ];
-    return Promise.allSettled(shutdownTasks).then(() => {
-      this.#disk.release();
-      // The process's logger outlives this server. It must not report the old role or retain the tree.
-      this.#stateMachines.core = this.#stateMachines.peer = null;
-    });
+    ]);
+    const recovery = await recoveryPromise;
+    if (recovery === "saveTree") await this.#saveFinalSnapshot(true);
+    if (recovery === "restart") {
+      const history = this.#member?.peer.stoppedHistory;
+      await history?.applyLogTail().catch(() => undefined);
+      onRestartable?.(async () => history?.saveFinalSnapshot(true));
+    }
+    this.#disk.release();
+    // The process's logger outlives this server. It must not report the old role or retain the tree.
+    this.#stateMachines.core = this.#stateMachines.peer = null;
+  }
+
+  async #saveFinalSnapshot(isOnlyCopy: boolean): Promise<void> {
+    try {
+      await this.#member?.peer.stoppedHistory.saveFinalSnapshot(isOnlyCopy);
+    } catch (error) {
+      this.#log.warn({ err: error }, "cannot write the final snapshot, so the next start needs the logs");
+    }
   }
 
   /** Releases all resources after a failed startup. */

@@ -18,7 +18,9 @@ export function getErrorMessage(error: unknown): string {
 
 /** Returns the code of an error, such as ENOENT, or "" if it has none. */
 export function getErrorCode(error: unknown): string {
-  return typeof error === "object" && error !== null && "code" in error ? String(error.code) : "";
+  const code = typeof error === "object" && error !== null && "code" in error ? String(error.code) : "";
+  // Node has no name for Linux's EDQUOT.
+  return code === "Unknown system error -122" ? "EDQUOT" : code;
 }
 
 /** Returns whether the error or any error in its cause chain has the given code. */

@@ -81,13 +81,7 @@ describe("a member that has lost its disk", function () {
         await removeFromWipedMember("logs");
       },
     ],
-    [
-      "the end of a moved log",
-      async () => {
-        await forgetShutdown(wipedMember);
-        await keepStaleLogCopy();
-      },
-    ],
+    ["the end of a moved log", keepStaleLogCopy],
     [
       "everything but its epoch files",
       async () => {
@@ -168,12 +162,6 @@ describe("a member that has lost its disk", function () {
     await writeFile(join(wipedMember.dir, "initialize"), "");
     expect(await startWithoutLeader()).to.match(/^ready/);
     expect(await hasAcknowledgedWrite(wipedMember)).to.equal(false);
-  });
-
-  it("loads the snapshot of its shutdown if its logs are a stale copy", async () => {
-    await keepStaleLogCopy();
-    expect(await startWithoutLeader()).to.match(/^ready/);
-    expect(await hasAcknowledgedWrite(wipedMember)).to.equal(true);
   });
 
   it("warns and keeps the snapshot of its shutdown if only the log files were removed", async () => {

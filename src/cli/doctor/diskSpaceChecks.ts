@@ -117,6 +117,14 @@ export async function checkDiskWrites({ dirs }: DataLocation): Promise<Finding[]
         await file.close();
       }
     } catch (error) {
+      if (getErrorCode(error) === "EDQUOT")
+        findings.push({
+          kind: "volume",
+          weight: "refused",
+          cause: `the disk quota for ${dir} is exceeded`,
+          loss: "no acknowledged writes are lost, but the server cannot serve while it cannot write",
+          next: "raise the quota, or delete old files with zabra purge",
+        });
       // Other checks report missing space and permissions, and some file systems lack O_TMPFILE.
       if (getErrorCode(error) !== "EIO") continue;
       findings.push({

@@ -1,6 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { stageFile } from "../../core/storage/atomicFile.ts";
 import { datasync, writeAt } from "../../core/storage/fileSystem.ts";
+import { findDataFiles, type StorageDirs } from "../../core/storage/findDataFiles.ts";
+import { markLogsLost } from "../../core/storage/logDirectoryId.ts";
 import { delay, monotonicMs } from "../../node/realTime.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { buildStorageOptions } from "../../server/config/storageConfig.ts";
@@ -20,7 +22,10 @@ const maxRestartDelayMs = 60_000;
 const stableRunMs = 60_000;
 
 /** Starts a server. The server calls `onRestartable` before it closes, if it may be restarted. */
-type StartServer = (isRestart: boolean, onRestartable: () => void) => Promise<RunningServer>;
+type StartServer = (
+  isRestart: boolean,
+  onRestartable: (saveTree: () => Promise<void>) => void,
+) => Promise<RunningServer>;
 
 /**
  * An ensemble member that restarts within the process once its failed disk accepts writes again. Until then,
@@ -31,16 +36,19 @@ export class RestartingMember implements RunningServer {
   readonly closed: Promise<ServerExit>;
   /** Settles with the first startup, which is not retried. */
   readonly started: Promise<void>;
+  readonly #storageDirs: StorageDirs;
   readonly #dirs: readonly string[];
   readonly #log: Log;
   readonly #startServer: StartServer;
   readonly #stopController = new AbortController();
   #server: RunningServer | null = null;
-  #isRestartable = false;
+  /** Set while a failed server waits for its restart. */
+  #saveTree: (() => Promise<void>) | null = null;
   #restartDelayMs = probeIntervalMs;
 
   constructor(config: ServerConfig, log: Log, startServer: StartServer) {
-    const { snapshots, logs } = buildStorageOptions(config).dirs;
+    this.#storageDirs = buildStorageOptions(config).dirs;
+    const { snapshots, logs } = this.#storageDirs;
     this.#dirs = [...new Set([logs, snapshots])];
     this.#log = log;
     this.#startServer = startServer;
@@ -63,23 +71,24 @@ export class RestartingMember implements RunningServer {
   }
 
   async #start(isRestart: boolean): Promise<void> {
-    this.#isRestartable = false;
-    this.#server = await this.#startServer(isRestart, () => (this.#isRestartable = true));
+    // Release the old tree before the next one is loaded.
+    this.#saveTree = null;
+    this.#server = await this.#startServer(isRestart, (saveTree) => (this.#saveTree = saveTree));
   }
 
   async #supervise(): Promise<ServerExit> {
     for (;;) {
       const startedMs = monotonicMs();
       const exit = await this.#waitForExit();
-      if (!this.#isRestartable || this.#stopController.signal.aborted) return exit;
-      // Release the old tree before the next one is loaded.
+      if (this.#saveTree === null || this.#stopController.signal.aborted) return exit;
       this.#server = null;
       if (monotonicMs() - startedMs >= stableRunMs) this.#restartDelayMs = probeIntervalMs;
+      const neededLogs = await this.#listNeededLogs().catch(() => []);
       this.#log.error(
         "this member has left the ensemble until its disk accepts writes again; free up space, repair the " +
           `disk or fix the permissions of ${this.#dirs.join(" and ")}, and the member restarts on its own`,
       );
-      await this.#restart();
+      await this.#restart(neededLogs);
     }
   }
 
@@ -88,12 +97,29 @@ export class RestartingMember implements RunningServer {
     return this.#server.closed;
   }
 
-  async #restart(): Promise<void> {
+  /** Lists the logs that can hold transactions after the newest snapshot. */
+  async #listNeededLogs(): Promise<string[]> {
+    const { snapshots, logs } = await findDataFiles(nodeFileSystem, this.#storageDirs, false);
+    const writtenLogs = logs.filter(({ size }) => size > 0);
+    const firstIndex = writtenLogs.findLastIndex(({ zxid }) => zxid <= (snapshots.at(0)?.zxid ?? 0n) + 1n);
+    return writtenLogs.slice(Math.max(firstIndex, 0)).map(({ name }) => name);
+  }
+
+  /** Operators delete logs to free space, which leaves the tree in memory as the only copy. */
+  async #saveTreeIfLogsDeleted(neededLogs: readonly string[]): Promise<void> {
+    const remainingLogs = await this.#listNeededLogs();
+    if (this.#saveTree === null || neededLogs.every((name) => remainingLogs.includes(name))) return;
+    await markLogsLost(nodeFileSystem, this.#storageDirs);
+    await this.#saveTree();
+  }
+
+  async #restart(neededLogs: readonly string[]): Promise<void> {
     const { signal } = this.#stopController;
     for (let lastReason = ""; ;) {
       await delay(this.#restartDelayMs, undefined, { signal });
       try {
         for (const dir of this.#dirs) await probeDirectory(dir);
+        await this.#saveTreeIfLogsDeleted(neededLogs);
         signal.throwIfAborted();
         // Back off, so that a disk that passes the probe but fails under load cannot keep causing elections.
         this.#restartDelayMs = Math.min(2 * this.#restartDelayMs, maxRestartDelayMs);

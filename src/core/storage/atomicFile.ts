@@ -46,7 +46,12 @@ export async function readTextFile(
   name: string,
 ): Promise<string | null> {
   if (!(await listExistingDir(fileSystem, directory)).some((entry) => entry.name === name)) return null;
-  const file = await fileSystem.open(`${directory}/${name}`, "r");
+  return readExistingTextFile(fileSystem, `${directory}/${name}`);
+}
+
+/** Like `readTextFile`, but does not list the directory, and rejects if the file is missing. */
+export async function readExistingTextFile(fileSystem: FileSystem, path: string): Promise<string> {
+  const file = await fileSystem.open(path, "r");
   try {
     const bytes = new Uint8Array(maxTextFileBytes);
     return String.fromCharCode(...bytes.subarray(0, await file.read(bytes, maxTextFileBytes, 0)));

@@ -1,4 +1,5 @@
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
+import { getCounter } from "../../../protocol/zxidAndHex.ts";
 import { assert } from "../../util/assert.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -173,6 +174,7 @@ export class DiskStorage implements ServerStorage {
       {
         onSynced: (lastZxid, transactionCount, bytes) => listener.onSynced(lastZxid, transactionCount, bytes),
         onFatal: (error) => listener.onFatal(error),
+        beforeCreate: () => this.logDirectory.checkNotReplaced(),
         onCreated: (name) => this.logDirectory.onLogCreated(name),
         onGrown: (bytes) => void (this.#logBytes += bytes),
       },
@@ -461,36 +463,44 @@ export class DiskStorage implements ServerStorage {
   }
 
   /**
-   * Records a graceful shutdown (see `finalSnapshot.ts`). Call this after `close`. Unless `createSource` is
-   * null, also passes the logged transactions after `appliedZxid` to `sink`, and writes a snapshot.
+   * Passes the logged transactions after `appliedZxid` to `sink`, and returns the zxid that it has then
+   * reached. Call this after `close`.
+   */
+  async replayTail(appliedZxid: bigint, sink: TxnSink): Promise<bigint> {
+    if (appliedZxid >= this.#logWriter.lastZxid) return appliedZxid;
+    const fileSystem = omitSyncs(this.#deps.fileSystem);
+    const options = this.#options;
+    const { logs } = await findDataFiles(fileSystem, options.dirs, false);
+    const replay = await replayLogs(
+      fileSystem,
+      options.dirs,
+      options,
+      logs,
+      appliedZxid,
+      sink,
+      this.#listener,
+    );
+    return replay.lastZxid;
+  }
+
+  /**
+   * Records a shutdown (see `finalSnapshot.ts`). Call this after `close`. Also writes a snapshot, unless
+   * `createSource` is null or the log continues after `appliedZxid`.
    */
   async writeFinalSnapshot(
     appliedZxid: bigint,
-    sink: TxnSink,
     createSource: ((zxid: bigint) => SnapshotSource) | null,
   ): Promise<void> {
-    if (!this.logDirectory.isComplete) return;
     const fileSystem = omitSyncs(this.#deps.fileSystem);
-    const options = this.#options;
-    const { dirs } = options;
-    // A snapshot can be named after the start of an epoch, which follows the last transaction.
+    const { dirs } = this.#options;
+    const loggedZxid = this.#logWriter.lastZxid;
     const snapshotZxid = this.#snapshotZxid ?? 0n;
-    const lastZxid = snapshotZxid > this.#logWriter.lastZxid ? snapshotZxid : this.#logWriter.lastZxid;
+    // The start of an epoch is not a transaction, so startup reaches it only if a snapshot is named after it.
+    const zxids = [loggedZxid, snapshotZxid, getCounter(appliedZxid) === 0 ? 0n : appliedZxid];
+    const lastZxid = zxids.reduce((a, b) => (a > b ? a : b));
     await recordShutdown(fileSystem, dirs.snapshots, lastZxid);
-    if (createSource === null || lastZxid === snapshotZxid) return;
-    const files = await findDataFiles(fileSystem, dirs, false);
-    if (appliedZxid < lastZxid) {
-      const replay = await replayLogs(
-        fileSystem,
-        dirs,
-        options,
-        files.logs,
-        appliedZxid,
-        sink,
-        this.#listener,
-      );
-      if (replay.lastZxid !== lastZxid) return;
-    }
+    if (createSource === null || appliedZxid < loggedZxid || lastZxid === snapshotZxid) return;
+    const files = await findDataFiles(fileSystem, { ...dirs, logs: dirs.snapshots }, false);
     const name = formatFinalSnapshotName(files, lastZxid);
     await this.#runSnapshotWriter(createSource(lastZxid), true, (_disk, dir, source, snapshot, ...args) =>
       writeSnapshot(fileSystem, dir, source, { ...snapshot, name, compression: "none" }, ...args),

@@ -14,6 +14,7 @@ import { findInitializeDirs } from "./dbAutocreate.ts";
 import { finalSnapshotPrefix, formatSnapshotName, shutdownRecordFileName } from "./fileNames.ts";
 import { hasErrorCode, type FileSystem } from "./fileSystem.ts";
 import type { SnapshotFile, StorageDirs, StorageFiles } from "./findDataFiles.ts";
+import { locateTxn } from "./truncation.ts";
 import type { RecoveryListener } from "./types.ts";
 
 /** What a graceful shutdown has left, if the member has not synchronized since. */
@@ -37,6 +38,7 @@ export async function readShutdown(
   fileSystem: FileSystem,
   dirs: StorageDirs,
   files: StorageFiles,
+  maxJuteLength: number,
 ): Promise<Shutdown | null> {
   if (!files.shutdownFiles.includes(shutdownRecordFileName) || files.snapshots.length === 0) return null;
   const record = await readTextFile(fileSystem, dirs.snapshots, shutdownRecordFileName).catch(
@@ -54,8 +56,26 @@ export async function readShutdown(
   if (!files.shutdownFiles.includes(name)) return { zxid, snapshot: null, shouldLoadSnapshot: false };
   // With the `initialize` file, the operator may have removed the logs to return to an older state.
   const shouldLoadSnapshot =
-    files.hasUnexpectedId === true && (await findInitializeDirs(fileSystem, dirs)).length === 0;
+    files.hasUnexpectedId === true &&
+    (await findInitializeDirs(fileSystem, dirs)).length === 0 &&
+    (files.hasLostLogs === true || (await isInNewestLog(fileSystem, dirs, files, maxJuteLength, zxid)));
   return { zxid, snapshot: { name, zxid, compression: "none" }, shouldLoadSnapshot };
+}
+
+/**
+ * A log that has the recorded name but ends early is a stale copy or a restored backup. Only the operator
+ * knows which, so the final snapshot must not replace it.
+ */
+async function isInNewestLog(
+  fileSystem: FileSystem,
+  dirs: StorageDirs,
+  { logs }: StorageFiles,
+  maxJuteLength: number,
+  zxid: bigint,
+): Promise<boolean> {
+  if (logs.length === 0) return false;
+  const path = `${dirs.logs}/${logs[logs.length - 1].name}`;
+  return (await locateTxn(fileSystem, path, maxJuteLength, zxid)).isFound;
 }
 
 /**
@@ -83,7 +103,8 @@ export async function consumeFinalSnapshot(
     `${formatHex(snapshot.zxid)} when it shut down`;
   const advice =
     `unless you removed them on purpose, check dataLogDir. They are also in the snapshot ${path}, which ` +
-    `startup renames to unused-${regularName}`;
+    `startup renames to unused-${regularName}. To recover them, rename it to ${regularName} while the server ` +
+    "is stopped, before the ensemble accepts new writes";
   listener.warn(`${reason}; ${advice}`, { code: "MISSING_DATA", reason, advice });
 }
 

@@ -1,5 +1,5 @@
 import { ZabraError } from "../../util/zabraError.ts";
-import { readTextFile, replaceTextFile } from "./atomicFile.ts";
+import { readExistingTextFile, readTextFile, replaceTextFile } from "./atomicFile.ts";
 import { writeEpoch } from "./epochFiles.ts";
 import { directoryIdFileName, expectedDirectoryIdFileName, newestLogFileName } from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
@@ -7,6 +7,11 @@ import { findDataFiles, type StorageDirs, type StorageFiles } from "./findDataFi
 
 /** Recorded as the expected ID if the log directory went missing before it was assigned an ID. */
 const unknownId = "unknown";
+
+/** Makes the next start distrust the log directory, whatever its ID. */
+export async function markLogsLost(fileSystem: FileSystem, { snapshots }: StorageDirs): Promise<void> {
+  await replaceTextFile(fileSystem, snapshots, expectedDirectoryIdFileName, "lost");
+}
 
 /** Checks whether a member's directories hold all of its transactions, without changing them. */
 export async function hasCompleteLogs(fileSystem: FileSystem, dirs: StorageDirs): Promise<boolean> {
@@ -114,7 +119,15 @@ export class LogDirectory {
     if (!this.#isComplete) return;
     this.#isComplete = false;
     const fileSystem = wrapDiskErrors(this.#disk, "DISK_FAULT");
-    await replaceTextFile(fileSystem, this.#dirs.snapshots, expectedDirectoryIdFileName, unknownId);
+    await markLogsLost(fileSystem, this.#dirs);
+  }
+
+  /** Rejects if the directory has another ID, because a new log would split the logs across two volumes. */
+  async checkNotReplaced(): Promise<void> {
+    if (this.#id === null) return;
+    const path = `${this.#dirs.logs}/${directoryIdFileName}`;
+    const id = await readExistingTextFile(this.#disk, path).catch(() => null);
+    if (id !== null && id !== this.#id) throw this.#createReplacedError();
   }
 
   onLogCreated(name: string): void {
@@ -143,13 +156,7 @@ export class LogDirectory {
       (await readTextFile(fileSystem, logs, directoryIdFileName)) === this.#id;
     if (!(await hasId())) {
       await this.restoreId();
-      if (!(await hasId()))
-        throw new ZabraError(
-          `the log directory ${logs} was replaced while the server was running, for example by mounting ` +
-            "a volume over it or by deleting its newest log",
-          "restart the server",
-          { code: "LOST_FOLDER" },
-        );
+      if (!(await hasId())) throw this.#createReplacedError();
     }
     await this.#expectId(fileSystem);
     this.#isComplete = true;
@@ -157,6 +164,15 @@ export class LogDirectory {
     const newestLog = (await this.#listLogs()).at(-1);
     // A log that was created during the listing has already been recorded.
     if (this.#newestLog === record) this.#recordNewestLog(newestLog ?? "none");
+  }
+
+  #createReplacedError(): ZabraError {
+    return new ZabraError(
+      `the log directory ${this.#dirs.logs} was replaced while the server was running, for example by mounting ` +
+        "a volume over it or by deleting its newest log",
+      "restart the server",
+      { code: "LOST_FOLDER" },
+    );
   }
 
   async #listLogs(): Promise<string[]> {

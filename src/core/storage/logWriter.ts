@@ -170,6 +170,8 @@ interface LogWriterListener {
   onSynced(lastZxid: bigint, transactionCount: number, bytes: number): void;
   /** Called when the log has grown by `bytes` bytes on disk, including preallocated space. */
   onGrown?(bytes: number): void;
+  /** Called before a new log file is created. A rejection is fatal. */
+  beforeCreate?(): Promise<void>;
   /** Called when a new log file has been created durably. */
   onCreated?(name: string): void;
   /** Called once if the disk fails. No further transactions are acknowledged. */
@@ -427,6 +429,7 @@ export class LogWriter {
     assert(this.#inFlightSlots.length === 1, "cannot roll the log while writes are in flight");
     this.#isRollRequested = false;
     await this.#closeFiles();
+    await this.#listener.beforeCreate?.();
     const name = formatLogName(block.firstZxid);
     const path = `${directory}/${name}`;
     const file = await openNewLog(this.#fileSystem, path);

@@ -218,7 +218,7 @@ export async function recover(
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
   const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
-  const shutdown = await readShutdown(fileSystem, dirs, files);
+  const shutdown = await readShutdown(fileSystem, dirs, { ...files, logs }, options.maxJuteLength);
   const finalSnapshot = shutdown?.snapshot ?? null;
   const snapshots =
     finalSnapshot !== null && shutdown?.shouldLoadSnapshot === true
@@ -425,7 +425,7 @@ function warnIfLogsLost(
 
 function warnOfReplacedLogs(dirs: StorageDirs, zxid: bigint, listener: RecoveryListener): void {
   const reason =
-    `${dirs.logs} is not the log directory that this member last wrote to. No transaction is missing, ` +
+    `the logs in ${dirs.logs} were removed or replaced. No transaction is missing, ` +
     `because the data reaches ${formatHex(zxid)}, where the member shut down`;
   const advice =
     "if the log volume is not mounted, stop the server and mount it. After a crash, the member needs its logs";

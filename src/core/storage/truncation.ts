@@ -68,7 +68,7 @@ interface TxnLocation {
 
 const notFoundLocation: TxnLocation = { isFound: false, truncateOffset: null };
 
-async function locateTxn(
+export async function locateTxn(
   fileSystem: FileSystem,
   path: string,
   maxJuteLength: number,

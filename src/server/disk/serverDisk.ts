@@ -15,7 +15,12 @@ import { MemoryStorage } from "../../core/storage/memoryStorage.ts";
 import { DataTree } from "../../core/tree/dataTree.ts";
 import { getLegacyCharsets } from "../../node/jvmCharsets.ts";
 import { monotonicMs } from "../../node/realTime.ts";
-import { getErrorMessage, isRecoverableDiskError, isVolumeFull } from "../../util/errorInspection.ts";
+import {
+  getErrorMessage,
+  isCausedBy,
+  isRecoverableDiskError,
+  isVolumeFull,
+} from "../../util/errorInspection.ts";
 import { ExitCode, getExitCode } from "../../util/exitCodes.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
@@ -94,21 +99,26 @@ export class ServerDisk implements StorageListener {
     this.#lock?.release();
   }
 
-  /** Closes the storage of a failed server. Calls `onRestartable` if a working disk is all that it needs. */
-  async closeAfterFailure(onRestartable: (() => void) | undefined): Promise<void> {
+  /**
+   * Closes the storage of a failed server. Resolves to "restart" if a working disk is all that the server
+   * needs, and to "saveTree" if its logs have disappeared.
+   */
+  async closeAfterFailure(canRestart: boolean): Promise<"restart" | "saveTree" | null> {
     try {
       await this.storage.close();
     } catch (error) {
-      return this.#log.error(
+      this.#log.error(
         `cannot remove the failed write from the transaction log in ${this.#config.dataLogDir}: ` +
           `${getErrorMessage(error)}; repair the disk, and unmount it or reboot before you restart the ` +
           "server, because the page cache may show data that is not on disk",
       );
+      return null;
     }
-    if (onRestartable === undefined || !isRecoverableDiskError(this.#failure)) return;
+    if (isCausedBy(this.#failure, "LOST_FOLDER")) return "saveTree";
+    if (!canRestart || !isRecoverableDiskError(this.#failure)) return null;
     // The purge at startup would come too late, because the restart waits for free space.
     if (isVolumeFull(this.#failure)) await this.#autopurge?.purgeNow();
-    onRestartable();
+    return "restart";
   }
 
   startPurge(): void {
@@ -146,6 +156,7 @@ export class ServerDisk implements StorageListener {
    * Shuts down the server because the log cannot be written. No further requests are acknowledged or served.
    */
   onFatal(error: Error): void {
+    if (isCausedBy(error, "LOST_FOLDER")) return this.#fail(error, ExitCode.TXNLOG_WRITE_FAILED);
     this.#fail(
       error,
       ExitCode.TXNLOG_WRITE_FAILED,

@@ -301,7 +301,16 @@ export class SimulatedProcess
     if (!this.isAlive || this.peer === null) return;
     await this.#storage?.close().catch((error: unknown) => this.#onFatalError(error));
     await this.#peerDisk?.drained;
-    if (this.isAlive) await this.peer.saveFinalSnapshot();
+    if (!this.isAlive) return;
+    const history = this.peer.stoppedHistory;
+    try {
+      // After a disk failure, the real server completes the tree first, and can save it as the only copy.
+      const isOnlyCopy = this.#random.chance(0.2);
+      if (isOnlyCopy) await history.applyLogTail();
+      await history.saveFinalSnapshot(isOnlyCopy);
+    } catch {
+      // As in the real server, the logs are still complete.
+    }
   }
 
   /** Sets the server's memory pressure state, which persists across role changes. */

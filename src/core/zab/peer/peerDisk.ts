@@ -165,20 +165,24 @@ export class PeerDisk {
     });
   }
 
-  /** See `DiskStorage.writeFinalSnapshot`. A failure is not fatal, because the logs are complete. */
-  async saveFinalSnapshot(): Promise<void> {
-    const { tree, timeouts, lastZxid, loader } = this.#data;
+  /** Applies the end of the closed log to the tree. */
+  async applyLogTail(): Promise<void> {
+    this.#data.lastZxid = await this.#storage.replayTail(this.#data.lastZxid, this.#data.loader);
+  }
+
+  /**
+   * See `DiskStorage.writeFinalSnapshot`. Unless `isOnlyCopy` says that the logs are gone, this requires a
+   * separate log directory, and skips the snapshot of a large tree.
+   */
+  async saveFinalSnapshot(isOnlyCopy: boolean): Promise<void> {
+    if (!isOnlyCopy && !this.#storage.logDirectory.isComplete) return;
+    const data = this.#data;
+    const { tree, timeouts } = data;
     const isSmall =
       tree.nodeCount <= maxFinalSnapshotNodes && tree.approximateDataSize <= maxFinalSnapshotBytes;
-    try {
-      await this.#storage.writeFinalSnapshot(
-        lastZxid,
-        loader,
-        isSmall ? (zxid) => tree.createSnapshot(zxid, timeouts) : null,
-      );
-    } catch (error) {
-      this.#listener.warn(`${getErrorMessage(error)}. The next start needs the logs in dataLogDir`);
-    }
+    if (!isOnlyCopy && !isSmall) return this.#storage.writeFinalSnapshot(data.lastZxid, null);
+    if (!isOnlyCopy) await this.applyLogTail();
+    await this.#storage.writeFinalSnapshot(data.lastZxid, (zxid) => tree.createSnapshot(zxid, timeouts));
   }
 
   /**

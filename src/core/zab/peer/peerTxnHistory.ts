@@ -240,9 +240,17 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     });
   }
 
-  async saveFinalSnapshot(): Promise<void> {
-    if (!this.needsSnapshot && !this.#isReplacingTree && this.data.epochs.current > 0)
-      await this.#io.disk.saveFinalSnapshot();
+  /** Completes the tree after a disk failure, before an operator deletes logs to free space. */
+  async applyLogTail(): Promise<void> {
+    if (this.#canSaveTree) await this.#io.disk.applyLogTail();
+  }
+
+  async saveFinalSnapshot(isOnlyCopy: boolean): Promise<void> {
+    if (this.#canSaveTree) await this.#io.disk.saveFinalSnapshot(isOnlyCopy);
+  }
+
+  get #canSaveTree(): boolean {
+    return !this.needsSnapshot && !this.#isReplacingTree && this.data.epochs.current > 0;
   }
 
   /** Reloads the tree from disk. Used when the in-memory tree has diverged from the data on disk. */

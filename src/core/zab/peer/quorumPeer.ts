@@ -403,9 +403,10 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
     this.#learnerManager.stop();
   }
 
-  /** Writes the snapshot of a graceful shutdown, once the peer has stopped and its log is closed. */
-  saveFinalSnapshot(): Promise<void> {
-    return this.#history.saveFinalSnapshot();
+  /** The operations that remain once the peer has stopped and its log is closed. */
+  get stoppedHistory(): Pick<PeerHistory, "applyLogTail" | "saveFinalSnapshot"> {
+    assert(this.#isStopped, "the peer is still running");
+    return this.#history;
   }
 
   // ---- election callbacks -----------------------------------------------------------------------------

@@ -99,6 +99,9 @@ describe("the currentEpoch that a member reports in elections", () => {
       await startWithLogDirs(originalLogDir);
       await logDirectory.markComplete();
       remount(disk);
+      expect(await logDirectory.checkNotReplaced().catch((error: unknown) => error)).to.include({
+        code: "LOST_FOLDER",
+      });
       expect(await logDirectory.markComplete().catch((error: unknown) => error)).to.include({
         code: "LOST_FOLDER",
       });

@@ -210,10 +210,10 @@ describe("session resumption with an uncommitted write", () => {
     const client = resumeWriter(harness);
     const watches = { dataWatches: [], existWatches: [], childWatches: [], persistentRecursiveWatches: [] };
     client.send(OpCode.setWatches2, { ...watches, relativeZxid: 0n, persistentWatches: ["/old"] }, -8);
-    client.send(OpCode.ping, null, -2);
+    client.send(OpCode.ping, {}, -2);
     expect([-8, -2].map((xid) => client.takeReply(xid).err)).to.deep.equal([0, 0]);
     harness.settle();
-    expect(client.takeEvents()).to.have.length(1);
+    expect(client.received).to.have.length(1);
   });
 
   it("holds another session's sync, but not its plain read", () => {
