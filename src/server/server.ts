@@ -110,17 +110,21 @@ class LazyHttpServers {
   }
 }
 
+/** The tree of a failed server, which becomes the only copy if an operator deletes files to free space. */
+export interface RetainedTree {
+  /** Whether the tree has transactions that the newest snapshot lacks. */
+  readonly needsLogs: boolean;
+  save(): Promise<void>;
+}
+
 export interface ServerDeps {
   readonly log: Log;
   /** True if the process runs only this server, in which case the main thread may block on disk I/O. */
   readonly ownsProcess?: boolean;
   /** Called on every memory check, which runs at least twice a second unless the server is idle. */
   readonly onMemoryCheck?: ((core: ZooKeeperServer) => void) | undefined;
-  /**
-   * Called before `closed` resolves if the disk has failed, and a restart is safe once the disk works.
-   * `saveTree` writes a final snapshot, for the case that logs are deleted in the meantime.
-   */
-  readonly onRestartable?: (saveTree: () => Promise<void>) => void;
+  /** Called before `closed` resolves if the disk has failed, and a restart is safe once the disk works. */
+  readonly onRestartable?: (tree: RetainedTree) => void;
   /** Test hooks. Set only for a test server or a member of `zabra ensemble`. */
   readonly testHooks?: TestHooks;
   /** Set only by `zabra observe`. */
@@ -510,7 +514,10 @@ export class Server {
     if (recovery === "restart") {
       const history = this.#member?.peer.stoppedHistory;
       await history?.applyLogTail().catch(() => undefined);
-      onRestartable?.(async () => history?.saveFinalSnapshot(true));
+      onRestartable?.({
+        needsLogs: this.#disk.storage.needsLogs === true,
+        save: async () => history?.saveFinalSnapshot(true),
+      });
     }
     this.#disk.release();
     // The process's logger outlives this server. It must not report the old role or retain the tree.

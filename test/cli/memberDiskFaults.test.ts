@@ -115,16 +115,17 @@ describe("a member process with a faulty disk", function () {
     expect(await member.server.stop()).to.equal(0);
   });
 
-  it("loses no writes if its logs are deleted while it waits for the disk", async () => {
-    const member = await startEnsemble(1);
-    await failWrite(member);
-    await waitUntil("the member waits", () => countLines(member, "has left the ensemble") > 0);
-    rmSync(join(member.dir, "version-2", "log.100000001"));
-    rmSync(join(member.dir, "failing"));
-    await waitUntil("the member leads again", () => countLines(member, "serving as leader in epoch 2") > 0);
-    await using zk = await connect(`127.0.0.1:${member.port}`);
-    expect(await zk.exists("/acknowledged")).not.to.equal(null);
-  });
+  for (const names of [["log.100000001"], ["log.100000001", "snapshot.0"]])
+    it(`loses no writes if an operator deletes ${names.join(" and ")} during the wait`, async () => {
+      const member = await startEnsemble(1);
+      await failWrite(member);
+      await waitUntil("the member waits", () => countLines(member, "has left the ensemble") > 0);
+      for (const name of names) rmSync(join(member.dir, "version-2", name));
+      rmSync(join(member.dir, "failing"));
+      await waitUntil("the member leads again", () => countLines(member, "serving as leader in epoch 2") > 0);
+      await using zk = await connect(`127.0.0.1:${member.port}`);
+      expect(await zk.exists("/acknowledged")).not.to.equal(null);
+    });
 
   it("stops on SIGTERM while it waits for the disk", async () => {
     const member = await startEnsemble(1);

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { stageFile } from "../../core/storage/atomicFile.ts";
+import { parseLogName } from "../../core/storage/fileNames.ts";
 import { datasync, writeAt } from "../../core/storage/fileSystem.ts";
 import { findDataFiles, type StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { markLogsLost } from "../../core/storage/logDirectoryId.ts";
@@ -9,6 +10,7 @@ import { buildStorageOptions } from "../../server/config/storageConfig.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import type { Log } from "../../server/log/logger.ts";
 import type { ServerExit } from "../../server/runtime/lifecycle.ts";
+import type { RetainedTree } from "../../server/server.ts";
 import { assert } from "../../util/assert.ts";
 import { getErrorMessage, isRecoverableDiskError } from "../../util/errorInspection.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
@@ -24,7 +26,7 @@ const stableRunMs = 60_000;
 /** Starts a server. The server calls `onRestartable` before it closes, if it may be restarted. */
 type StartServer = (
   isRestart: boolean,
-  onRestartable: (saveTree: () => Promise<void>) => void,
+  onRestartable: (tree: RetainedTree) => void,
 ) => Promise<RunningServer>;
 
 /**
@@ -43,7 +45,9 @@ export class RestartingMember implements RunningServer {
   readonly #stopController = new AbortController();
   #server: RunningServer | null = null;
   /** Set while a failed server waits for its restart. */
-  #saveTree: (() => Promise<void>) | null = null;
+  #tree: RetainedTree | null = null;
+  #neededFiles: readonly string[] = [];
+  #pendingSave: Promise<void> | null = null;
   #restartDelayMs = probeIntervalMs;
 
   constructor(config: ServerConfig, log: Log, startServer: StartServer) {
@@ -66,29 +70,34 @@ export class RestartingMember implements RunningServer {
   }
 
   async stop(): Promise<void> {
+    if (this.#tree !== null)
+      await this.#saveTreeIfFilesDeleted().catch((error: unknown) =>
+        this.#log.error(`cannot make sure that the data files are complete: ${getErrorMessage(error)}`),
+      );
     this.#stopController.abort();
     await this.#server?.stop();
   }
 
   async #start(isRestart: boolean): Promise<void> {
     // Release the old tree before the next one is loaded.
-    this.#saveTree = null;
-    this.#server = await this.#startServer(isRestart, (saveTree) => (this.#saveTree = saveTree));
+    this.#tree = null;
+    this.#neededFiles = [];
+    this.#server = await this.#startServer(isRestart, (tree) => (this.#tree = tree));
   }
 
   async #supervise(): Promise<ServerExit> {
     for (;;) {
       const startedMs = monotonicMs();
       const exit = await this.#waitForExit();
-      if (this.#saveTree === null || this.#stopController.signal.aborted) return exit;
+      if (this.#tree === null || this.#stopController.signal.aborted) return exit;
       this.#server = null;
       if (monotonicMs() - startedMs >= stableRunMs) this.#restartDelayMs = probeIntervalMs;
-      const neededLogs = await this.#listNeededLogs().catch(() => []);
+      this.#neededFiles = await this.#listNeededFiles().catch(() => []);
       this.#log.error(
         "this member has left the ensemble until its disk accepts writes again; free up space, repair the " +
           `disk or fix the permissions of ${this.#dirs.join(" and ")}, and the member restarts on its own`,
       );
-      await this.#restart(neededLogs);
+      await this.#restart();
     }
   }
 
@@ -97,29 +106,34 @@ export class RestartingMember implements RunningServer {
     return this.#server.closed;
   }
 
-  /** Lists the logs that can hold transactions after the newest snapshot. */
-  async #listNeededLogs(): Promise<string[]> {
+  /** Lists the newest snapshot, followed by the logs that can hold later transactions. */
+  async #listNeededFiles(): Promise<string[]> {
     const { snapshots, logs } = await findDataFiles(nodeFileSystem, this.#storageDirs, false);
     const writtenLogs = logs.filter(({ size }) => size > 0);
     const firstIndex = writtenLogs.findLastIndex(({ zxid }) => zxid <= (snapshots.at(0)?.zxid ?? 0n) + 1n);
-    return writtenLogs.slice(Math.max(firstIndex, 0)).map(({ name }) => name);
+    return [...snapshots.slice(0, 1), ...writtenLogs.slice(Math.max(firstIndex, 0))].map(({ name }) => name);
   }
 
-  /** Operators delete logs to free space, which leaves the tree in memory as the only copy. */
-  async #saveTreeIfLogsDeleted(neededLogs: readonly string[]): Promise<void> {
-    const remainingLogs = await this.#listNeededLogs();
-    if (this.#saveTree === null || neededLogs.every((name) => remainingLogs.includes(name))) return;
-    await markLogsLost(nodeFileSystem, this.#storageDirs);
-    await this.#saveTree();
+  /** Operators delete files to free space, which leaves the tree in memory as the only copy. */
+  #saveTreeIfFilesDeleted(): Promise<void> {
+    const save = async (tree: RetainedTree): Promise<void> => {
+      const names = await this.#listNeededFiles();
+      const lacksLogs = tree.needsLogs && names.every((name) => parseLogName(name) === null);
+      if (!lacksLogs && this.#neededFiles.every((name) => names.includes(name))) return;
+      await markLogsLost(nodeFileSystem, this.#storageDirs);
+      await tree.save();
+    };
+    if (this.#tree === null) return Promise.resolve();
+    return (this.#pendingSave ??= save(this.#tree).finally(() => (this.#pendingSave = null)));
   }
 
-  async #restart(neededLogs: readonly string[]): Promise<void> {
+  async #restart(): Promise<void> {
     const { signal } = this.#stopController;
     for (let lastReason = ""; ;) {
       await delay(this.#restartDelayMs, undefined, { signal });
       try {
         for (const dir of this.#dirs) await probeDirectory(dir);
-        await this.#saveTreeIfLogsDeleted(neededLogs);
+        await this.#saveTreeIfFilesDeleted();
         signal.throwIfAborted();
         // Back off, so that a disk that passes the probe but fails under load cannot keep causing elections.
         this.#restartDelayMs = Math.min(2 * this.#restartDelayMs, maxRestartDelayMs);

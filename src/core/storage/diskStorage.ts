@@ -126,6 +126,8 @@ export interface ServerStorage extends TxnLog {
   getSizes(): { readonly snapshots: number; readonly logs: number };
   /** Zxid of the last snapshot that was fully loaded or written, or null if there is none. */
   readonly lastSnapshotZxid: bigint | null;
+  /** Whether the logs hold transactions after that snapshot. */
+  readonly needsLogs?: boolean;
   /** Rereads the file sizes from disk. */
   refreshSizes(): Promise<void>;
   close(): Promise<void>;
@@ -311,6 +313,10 @@ export class DiskStorage implements ServerStorage {
 
   get lastSnapshotZxid(): bigint | null {
     return this.#snapshotZxid;
+  }
+
+  get needsLogs(): boolean {
+    return this.#logWriter.lastZxid > (this.#snapshotZxid ?? 0n);
   }
 
   async takeSnapshot(source: SnapshotSource, isAwaited = true): Promise<boolean> {
@@ -499,9 +505,14 @@ export class DiskStorage implements ServerStorage {
     const zxids = [loggedZxid, snapshotZxid, getCounter(appliedZxid) === 0 ? 0n : appliedZxid];
     const lastZxid = zxids.reduce((a, b) => (a > b ? a : b));
     await recordShutdown(fileSystem, dirs.snapshots, lastZxid);
-    if (createSource === null || appliedZxid < loggedZxid || lastZxid === snapshotZxid) return;
+    if (createSource === null || appliedZxid < loggedZxid) return;
     const files = await findDataFiles(fileSystem, { ...dirs, logs: dirs.snapshots }, false);
-    const name = formatFinalSnapshotName(files, lastZxid);
+    if (lastZxid === snapshotZxid && lastZxid === files.snapshots.at(0)?.zxid) return;
+    // Without a regular snapshot, startup would take the directory for an empty one.
+    const name =
+      files.snapshots.length > 0
+        ? formatFinalSnapshotName(files, lastZxid)
+        : formatSnapshotName(lastZxid, "none");
     await this.#runSnapshotWriter(createSource(lastZxid), true, (_disk, dir, source, snapshot, ...args) =>
       writeSnapshot(fileSystem, dir, source, { ...snapshot, name, compression: "none" }, ...args),
     );

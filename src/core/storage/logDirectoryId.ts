@@ -122,12 +122,14 @@ export class LogDirectory {
     await markLogsLost(fileSystem, this.#dirs);
   }
 
-  /** Rejects if the directory has another ID, because a new log would split the logs across two volumes. */
+  /** Rejects if the directory is gone or has another ID, so that the logs never span two volumes. */
   async checkNotReplaced(): Promise<void> {
     if (this.#id === null) return;
     const path = `${this.#dirs.logs}/${directoryIdFileName}`;
     const id = await readExistingTextFile(this.#disk, path).catch(() => null);
-    if (id !== null && id !== this.#id) throw this.#createReplacedError();
+    const isReplaced =
+      id === null ? (await this.#disk.list(this.#dirs.logs).catch(() => [])) === null : id !== this.#id;
+    if (isReplaced) throw this.#createReplacedError();
   }
 
   onLogCreated(name: string): void {
