@@ -11,9 +11,9 @@ const sharedPath = "/shared";
 const emptyData = new Uint8Array(0);
 /**
  * Session timeout for the workloads that let sessions expire. The server checks for expired sessions every
- * tickTime (2 s).
+ * tickTime (2 s). The clients send no pings, so the timeout must cover the time to open all sessions.
  */
-const shortSessionTimeoutMs = 20_000;
+const shortSessionTimeoutMs = 60_000;
 const expiryWaitMs = shortSessionTimeoutMs + 6000;
 const shortSessionSettings = { minSessionTimeout: "4000", maxSessionTimeout: String(shortSessionTimeoutMs) };
 
