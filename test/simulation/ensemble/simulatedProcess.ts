@@ -302,6 +302,9 @@ export class SimulatedProcess
     await this.#storage?.close().catch((error: unknown) => this.#onFatalError(error));
     await this.#peerDisk?.drained;
     if (!this.isAlive) return;
+    // The real server closes its ports first, because the final snapshot applies uncommitted transactions.
+    for (const connection of this.core?.connections ?? []) this.#deps.onClientClose(connection);
+    this.stopServing();
     const history = this.peer.stoppedHistory;
     try {
       // After a disk failure, the real server completes the tree first, and can save it as the only copy.

@@ -92,8 +92,7 @@ export function checkStatus({ peer, core }: SimulatedProcess): string[] {
   const connectivity = peer.getConnectivity();
   const statusPairs: Record<string, readonly [unknown, unknown]> = {
     "the role": [connectivity.state === "leading", peer.leader !== null],
-    // A stopped server applies the end of its log for the final snapshot, after it has closed its ports.
-    "the last zxid": [core === null || core.stopped || peer.lastZxid <= core.lastProcessedZxid, true],
+    "the last zxid": [peer.lastZxid <= (core?.lastProcessedZxid ?? peer.lastZxid), true],
     "the observer count": [
       (peer.observerMaster?.syncedObservers ?? 0) <= [...(peer.observerMaster?.learners ?? [])].length,
       true,
