@@ -15,6 +15,8 @@ const extraWriteCount = 200;
 export class VerifiedLoad {
   /** The running members. Clients connect only to these. */
   members: readonly Member[];
+  /** Includes the members that have left, because their logs show which snapshots they sent. */
+  readonly #seenMembers = new Set<Member>();
   /** Whether the JVMs default to US-ASCII, so that ZooKeeper logs a mismatch for every UTF-8 digest. */
   hasAsciiJvms = false;
   readonly writers: readonly Writer[];
@@ -161,10 +163,11 @@ export class VerifiedLoad {
       });
       if (differences.length > 0) throw new Error(differences.slice(0, 20).join("\n"));
     }
+    for (const member of this.members) this.#seenMembers.add(member);
     const membersWithKnownMismatch: Member[] = [];
     for (const member of this.members) {
       if (this.hasAsciiJvms && member.implementation === "apache") continue;
-      if (!(await verifyDigests(member, this.members))) membersWithKnownMismatch.push(member);
+      if (!(await verifyDigests(member, [...this.#seenMembers]))) membersWithKnownMismatch.push(member);
     }
     // Verify that every session is still alive by reconnecting it.
     for (const writer of this.writers) {
