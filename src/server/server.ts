@@ -241,7 +241,7 @@ export class Server {
       report: (level, message) => (level === "enough" ? this.#log.info(message) : this.#log.error(message)),
       getObjectCounts: () => this.#stateMachines.core?.resourceCounts ?? [],
       dropSlowClients: () => this.#clientListener.dropStuckClients(),
-      compact: () => this.#treeCompactor.start(),
+      compact: (isMemoryLow) => this.#treeCompactor.start(isMemoryLow),
     };
   }
 

@@ -63,9 +63,11 @@ export class TreeReader {
    * Reclaims the space of deleted znodes, in steps of under a millisecond. Without compaction, freed space
    * can be reused only for a name or value of the same size. The tree may be modified between steps. Returns
    * the number of 64 KiB blocks freed.
+   *
+   * @param isMemoryLow Whether to compact even if that frees little memory.
    */
-  compact(): Generator<undefined, number> {
-    return this.nodes.compact();
+  compact(isMemoryLow: boolean): Generator<undefined, number> {
+    return this.nodes.compact(isMemoryLow);
   }
 
   // ---- single znode

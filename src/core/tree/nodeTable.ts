@@ -12,11 +12,13 @@ import { computePathDigest } from "./znode/nodeDigest.ts";
 import { StatBlock, statBytes, statStride } from "./znode/statLayout.ts";
 
 /**
- * A `ValueStore` is compacted only if compaction would free at least 1/16 of its blocks and at least 16
+ * A `ValueStore` is compacted only if compaction would free at least this fraction and this number of its
  * blocks.
  */
-const minSparseBlockFraction = 1 / 16;
-const minSparseBlocks = 16;
+const compactionThresholds = {
+  routine: { fraction: 1 / 8, blockCount: 64 },
+  lowMemory: { fraction: 1 / 16, blockCount: 16 },
+} as const;
 /** Number of znodes per compaction step. Moving their data takes well under a millisecond. */
 const slotsPerCompactionStep = 256;
 
@@ -253,12 +255,11 @@ export class NodeTable {
    * Compacts the name and data stores to reclaim the space of deleted znodes. Yields between steps, and the
    * table may be modified in the meantime. Returns the number of freed blocks.
    */
-  *compact(): Generator<undefined, number> {
+  *compact(isMemoryLow: boolean): Generator<undefined, number> {
+    const { fraction, blockCount } = compactionThresholds[isMemoryLow ? "lowMemory" : "routine"];
     const stores = [this.data, this.names];
     const freedBlockCount = stores
-      .map((store) =>
-        store.markSparseBlocks(Math.max(minSparseBlocks, store.blockCount * minSparseBlockFraction)),
-      )
+      .map((store) => store.markSparseBlocks(Math.max(blockCount, store.blockCount * fraction)))
       .reduce((sum, count) => sum + count);
     for (let slot = 0; freedBlockCount > 0 && slot < this.#slotCount; slot++) {
       for (const store of stores) store.relocate(slot);

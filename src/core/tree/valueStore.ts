@@ -37,6 +37,8 @@ class SlabBlock implements WordBuffer {
    */
   readonly words = new Int32Array(this.bytes.buffer);
   readonly chunkBytes: number;
+  /** Each chunk's share of the block in 16-byte units, including the unusable space at the block's end. */
+  readonly unitsPerChunk: number;
   firstFreeOffset = noChunk;
   /** Offset of the first chunk that has never been allocated. */
   unusedOffset = 0;
@@ -46,6 +48,7 @@ class SlabBlock implements WordBuffer {
 
   constructor(chunkBytes: number) {
     this.chunkBytes = chunkBytes;
+    this.unitsPerChunk = Math.floor((1 << unitsPerBlockBits) / this.chunkCount);
   }
 
   get chunkCount(): number {
@@ -93,6 +96,8 @@ export class ValueStore {
   readonly #largeValues: (Uint8Array | null)[] = [];
   readonly #freeLargeIndexes: number[] = [];
   readonly #maxBlocks: number;
+  /** Sum of `unitsPerChunk` over all allocated chunks. */
+  #usedUnits = 0;
 
   /**
    * @param maxBlocks Maximum number of blocks. Once it is reached, new values are stored in separate arrays.
@@ -195,6 +200,7 @@ export class ValueStore {
       this.#freeLargeIndexes,
     ])
       list.length = 0;
+    this.#usedUnits = 0;
   }
 
   /** Number of blocks in use. */
@@ -209,6 +215,8 @@ export class ValueStore {
    * `minBlocks` qualify.
    */
   markSparseBlocks(minBlocks = 1): number {
+    // This runs periodically, so do not inspect the blocks of a store that has too little free space.
+    if (this.blockCount - (this.#usedUnits >> unitsPerBlockBits) < minBlocks) return 0;
     const sparseBlocks = this.#partialBlockIdsByClass.flatMap((partialBlockIds) =>
       this.#selectSparseBlocks(partialBlockIds),
     );
@@ -263,6 +271,7 @@ export class ValueStore {
     const block = this.#blocks[blockId];
     assert(block !== null, "free list refers to a freed block");
     const offset = block.allocate();
+    this.#usedUnits += block.unitsPerChunk;
     if (block.isFull) partialBlockIds.pop();
     return (blockId << unitsPerBlockBits) | (offset >> alignmentBits);
   }
@@ -283,6 +292,7 @@ export class ValueStore {
     const address = location - firstAddress;
     const blockId = address >> unitsPerBlockBits;
     const block = this.#getBlock(address);
+    this.#usedUnits -= block.unitsPerChunk;
     if (block.isEvacuating) {
       block.free(toBlockOffset(address));
       if (block.liveCount === 0) this.#releaseBlock(blockId);

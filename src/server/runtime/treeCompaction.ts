@@ -4,7 +4,8 @@ import type { ServerContext } from "./context.ts";
 /** Maximum time that compaction runs before yielding to clients. */
 const maxSliceMs = 1;
 /** Maximum fraction of time spent on compaction. */
-const maxTimeFraction = 1 / 20;
+const maxTimeFraction = 1 / 50;
+const maxLowMemoryTimeFraction = 1 / 20;
 
 /** Compacts a server's tree incrementally while it continues to serve clients. */
 export class TreeCompactor {
@@ -12,7 +13,7 @@ export class TreeCompactor {
   readonly #onReleased: () => void;
   #isRunning = false;
   #busyMs = 0;
-  #nextStartMs = -Infinity;
+  #finishedMs = -Infinity;
 
   /** @param onReleased Called when a compaction has released blocks, which can now be garbage collected. */
   constructor(context: Pick<ServerContext, "lifecycle" | "stateMachines">, onReleased: () => void) {
@@ -21,19 +22,20 @@ export class TreeCompactor {
   }
 
   /** Starts a compaction, unless one is running or the last one finished too recently. */
-  start(): void {
+  start(isMemoryLow: boolean): void {
     const { core } = this.#context.stateMachines;
-    if (core === null || this.#isRunning || monotonicMs() < this.#nextStartMs) return;
+    const pauseMs = this.#busyMs / (isMemoryLow ? maxLowMemoryTimeFraction : maxTimeFraction);
+    if (core === null || this.#isRunning || monotonicMs() < this.#finishedMs + pauseMs) return;
     this.#isRunning = true;
     this.#busyMs = 0;
-    this.#run(core.tree.compact());
+    this.#run(core.tree.compact(isMemoryLow));
   }
 
   #run(steps: Generator<undefined, number>): void {
     const releasedBlockCount = this.#runSlice(steps);
     if (releasedBlockCount === null) return void setImmediate(() => this.#run(steps));
     this.#isRunning = false;
-    this.#nextStartMs = monotonicMs() + this.#busyMs / maxTimeFraction;
+    this.#finishedMs = monotonicMs();
     if (releasedBlockCount > 0) this.#onReleased();
   }
 

@@ -193,8 +193,8 @@ export interface MemoryGuardDeps {
   getObjectCounts(): readonly number[];
   /** Called every half second while memory is low. Disconnects clients that are not reading their replies. */
   dropSlowClients(): void;
-  /** Called every half second while memory pressure is high. Compacts the gaps left by deleted znodes. */
-  compact(): void;
+  /** Called on every check. Compacts the gaps left by deleted and resized values. */
+  compact(isMemoryLow: boolean): void;
 }
 
 /** Access to process memory statistics. Replaced in tests. */
@@ -379,8 +379,9 @@ export class MemoryGuard {
     this.#pollProcessMemory();
     const objectCounts = this.#deps.getObjectCounts();
     this.#peakObjectCounts = objectCounts.map((count, i) => Math.max(count, this.#peakObjectCounts[i] ?? 0));
-    if (this.#pressure < recoveryPressure) return;
-    this.#deps.compact();
+    const isMemoryLow = this.#pressure >= recoveryPressure;
+    this.#deps.compact(isMemoryLow);
+    if (!isMemoryLow) return;
     if (this.#level !== "enough") this.#deps.dropSlowClients();
     else if (this.#pendingCollections === 0) return;
     if (this.#shouldCollect(objectCounts)) this.#collectAndUpdateLevel(objectCounts);

@@ -322,7 +322,7 @@ describe("DataTree", () => {
     for (let i = 0; i < 3000; i++) fixture.create(`/n${i}`, 0n, createData(i));
     for (let i = 0; i < 3000; i++) if (i % 4 !== 0) fixture.delete(`/n${i}`);
     const snapshot = tree.createSnapshot(fixture.zxid, new Map());
-    const compaction = tree.compact();
+    const compaction = tree.compact(true);
     let [step, count] = [compaction.next(), 0];
     for (; step.done !== true; step = compaction.next()) {
       expect(fixture.setData(`/n${count * 4}`, createData(count), -1)).to.equal(0);
@@ -341,7 +341,31 @@ describe("DataTree", () => {
     while (snapshot.writeNodes(writer, 1 << 20, 1000));
     expect(writer.length).to.be.within(750 * 1000, 750 * 1200);
     snapshot.end();
-    expect(tree.compact().next()).to.deep.equal({ value: 0, done: true });
+    expect(tree.compact(true).next()).to.deep.equal({ value: 0, done: true });
+  });
+
+  it("reclaims the space that growing values leave behind without being low on memory", () => {
+    const fixture = new TreeFixture();
+    const { tree } = fixture;
+    for (let i = 0; i < 4000; i++) fixture.create(`/n${i}`);
+    // In each round, a few values in every block stop growing.
+    for (let round = 0; round < 10; round++) {
+      const data = new Uint8Array(1000 * 1.15 ** round);
+      for (let i = 0; i < 4000; i++) if (i % 15 >= round) fixture.setData(`/n${i}`, data, -1);
+    }
+    const getOverhead = (): number => (tree.nodes.data.blockCount * 65_536) / tree.approximateDataSize;
+    expect(getOverhead()).to.be.above(4);
+    Array.from(tree.compact(false));
+    expect(getOverhead()).to.be.below(1.2);
+    expect(findTreeViolations(tree)).to.deep.equal([]);
+  });
+
+  it("reclaims a small amount of space only if memory is low", () => {
+    const fixture = new TreeFixture();
+    for (let i = 0; i < 3000; i++) fixture.create(`/n${i}`, 0n, new Uint8Array(1000));
+    for (let i = 0; i < 3000; i += 2) fixture.delete(`/n${i}`);
+    expect(fixture.tree.compact(false).next()).to.deep.equal({ value: 0, done: true });
+    expect(fixture.tree.compact(true).next().done).to.equal(false);
   });
 
   it("keeps snapshot chunks small even if most znodes are deleted during the snapshot", () => {

@@ -42,17 +42,17 @@ describe("TreeCompactor", () => {
 
   it("spreads a compaction over several event-loop iterations", async () => {
     const compactor = createCompactor({ compact });
-    compactor.start();
+    compactor.start(true);
     expect(stepCount).to.be.within(1, 19);
-    compactor.start();
+    compactor.start(true);
     while (releaseCount === 0) await waitForNextIteration();
     expect([startCount, stepCount]).to.deep.equal([1, 20]);
-    compactor.start();
+    compactor.start(true);
     expect(startCount, "a compaction should not start right after the previous one").to.equal(1);
   });
 
   it("abandons a compaction when the server stops serving", async () => {
-    createCompactor({ compact }).start();
+    createCompactor({ compact }).start(true);
     isServing = false;
     const stepsBeforeStop = stepCount;
     await waitForNextIteration();

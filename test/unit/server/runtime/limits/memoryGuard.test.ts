@@ -9,7 +9,8 @@ describe("MemoryGuard", () => {
   let messages: string[] = [];
   let states: MemoryState[] = [];
   let objectCounts: number[] = [];
-  let [heapMb, systemMb, garbageMb, gcCount, dropSlowClientsCount, compactionCount] = [0, 0, 0, 0, 0, 0];
+  let [heapMb, systemMb, garbageMb, gcCount, dropSlowClientsCount] = [0, 0, 0, 0, 0];
+  let compactions: string[] = [];
   let softLimitUsageMb: number | null = null;
   let [freedMb, unreclaimableMb] = [0, 0];
 
@@ -29,7 +30,7 @@ describe("MemoryGuard", () => {
         },
         getObjectCounts: () => objectCounts,
         dropSlowClients: () => void dropSlowClientsCount++,
-        compact: () => void compactionCount++,
+        compact: (isMemoryLow) => void compactions.push(isMemoryLow ? "low memory" : "routine"),
       },
       {
         getHeapUsage: () => createUsage("the heap", heapMb),
@@ -52,7 +53,8 @@ describe("MemoryGuard", () => {
 
   beforeEach(() => {
     [reportedLevels, messages, states, objectCounts] = [[], [], [], []];
-    [heapMb, systemMb, garbageMb, gcCount, dropSlowClientsCount, compactionCount] = [0, 0, 0, 0, 0, 0];
+    [heapMb, systemMb, garbageMb, gcCount, dropSlowClientsCount] = [0, 0, 0, 0, 0];
+    compactions = [];
     softLimitUsageMb = null;
     [freedMb, unreclaimableMb] = [0, 0];
   });
@@ -188,17 +190,17 @@ describe("MemoryGuard", () => {
     expect([gcCount, reportedLevels]).to.deep.equal([2, ["full", "enough"]]);
   });
 
-  it("compacts the tree before memory runs low", () => {
+  it("compacts the tree on every check, and more thoroughly before memory runs low", () => {
     const guard = createGuard();
     systemMb = 80;
     guard.check();
-    expect(compactionCount).to.equal(0);
+    expect(compactions.splice(0)).to.deep.equal(["routine"]);
     systemMb = 88;
     guard.check();
-    expect([compactionCount, gcCount, dropSlowClientsCount]).to.deep.equal([1, 0, 0]);
+    expect([compactions.splice(0), gcCount, dropSlowClientsCount]).to.deep.equal([["low memory"], 0, 0]);
     guard.onReleased();
     guard.check();
-    expect([compactionCount, gcCount, dropSlowClientsCount]).to.deep.equal([2, 1, 0]);
+    expect([compactions, gcCount, dropSlowClientsCount]).to.deep.equal([["low memory"], 1, 0]);
     expect(reportedLevels).to.deep.equal([]);
   });
 
