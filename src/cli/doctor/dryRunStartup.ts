@@ -7,6 +7,7 @@ import type { StartupWarning } from "../../core/storage/types.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
 import { toError } from "../../util/errorInspection.ts";
+import { LargeMap } from "../../util/largeCollections.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { createReadOnlyFileSystem, noopWriteMethods } from "../storedData/dataDirLoader.ts";
 import { createTree } from "../storedData/snapshotLoader.ts";
@@ -115,7 +116,7 @@ export async function dryRunStartup(
   let mismatchZxid: string | null = null;
   const loader = new TreeLoader(
     tree,
-    new Map(),
+    new LargeMap(),
     true,
     getReadLimitBytes(location.maxJuteLength),
     ({ details }) => (mismatchZxid = String(details?.["zxid"] ?? "")),

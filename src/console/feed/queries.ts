@@ -187,9 +187,8 @@ function findSessions(filter: string, isLocalOnly: boolean, core: ZooKeeperServe
   const connectionsBySessionId = new Map<bigint, ClientConnection>();
   for (const connection of core.connections)
     if (connection.session !== null) connectionsBySessionId.set(connection.sessionId, connection);
-  const allIds = Array.from(
-    new Set([...(isLocalOnly ? [] : core.timeouts.keys()), ...connectionsBySessionId.keys()]),
-  );
+  const allIds = isLocalOnly ? [] : Array.from(core.timeouts.keys());
+  for (const id of connectionsBySessionId.keys()) if (isLocalOnly || !core.timeouts.has(id)) allIds.push(id);
   if (allIds.length <= maxSortedSessions) allIds.sort((a, b) => (a < b ? -1 : 1));
   const matchesFilter = (id: bigint): boolean =>
     formatHex(id).includes(filter) ||

@@ -1,4 +1,5 @@
 import { PeerState } from "../../../protocol/records/election.ts";
+import type { ReadonlyMapLike } from "../../util/largeCollections.ts";
 import type { Steps } from "../../util/yieldPoints.ts";
 import type { ClientAddress, QuorumServer } from "../zab/quorum/quorumServer.ts";
 import type { ZxidDigest } from "./digestLog.ts";
@@ -87,7 +88,7 @@ export interface SessionsView {
    * Global sessions: the expiry queue on a leader or standalone server, or each session's timeout in ms on a
    * learner.
    */
-  readonly global: ExpiryView<bigint> | { readonly timeoutMsBySession: ReadonlyMap<bigint, number> };
+  readonly global: ExpiryView<bigint> | { readonly timeoutMsBySession: ReadonlyMapLike<bigint, number> };
 }
 
 /** Watches set by getData and exists. Child watches are omitted, as in ZooKeeper's four-letter commands. */

@@ -1,3 +1,4 @@
+import type { ReadonlySetLike } from "../../util/largeCollections.ts";
 import type { AuthId } from "../auth/authId.ts";
 import type { EnsembleState, QuorumVerifier } from "../zab/quorum/quorumConfig.ts";
 
@@ -69,7 +70,7 @@ export interface ReadOnlyRole {
    * IDs of the local sessions that ended when this server last stopped serving. No other server knows about
    * these sessions.
    */
-  readonly endedSessionIds?: ReadonlySet<bigint>;
+  readonly endedSessionIds?: ReadonlySetLike<bigint>;
 }
 
 /** A request to resume a session. */

@@ -1,6 +1,7 @@
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { AclList, type ACL } from "../../../protocol/records/client.ts";
 import { assert } from "../../util/assert.ts";
+import { LargeMap } from "../../util/largeCollections.ts";
 import { isSameAcl } from "../auth/aclFormat.ts";
 
 /**
@@ -23,13 +24,13 @@ interface AclEntry {
  * and are stored in its snapshots. An ACL is deleted when no znode uses it anymore.
  */
 export class AclTable {
-  #entryById = new Map<number, AclEntry>();
-  #entryByKey = new Map<string, AclEntry>();
+  #entryById = new LargeMap<number, AclEntry>();
+  #entryByKey = new LargeMap<string, AclEntry>();
   #lastId = 0;
   /** The most recently used ACL. A client typically uses the same ACL for most of its creates. */
   #lastUsedEntry: AclEntry | null = null;
   /** Number of ACL entries per digest ID. Null until `hasDigestId` first needs it. */
-  #digestIdCounts: Map<string, number> | null = null;
+  #digestIdCounts: LargeMap<string, number> | null = null;
 
   get size(): number {
     return this.#entryById.size;
@@ -37,7 +38,7 @@ export class AclTable {
 
   hasDigestId(id: string): boolean {
     if (this.#digestIdCounts === null) {
-      this.#digestIdCounts = new Map();
+      this.#digestIdCounts = new LargeMap();
       for (const { acl } of this.#entryById.values()) this.#updateDigestIdCounts(acl, 1);
     }
     return this.#digestIdCounts.has(id);

@@ -2,6 +2,7 @@ import { ErrorCode } from "../../../protocol/errorCodes.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { assert } from "../../util/assert.ts";
+import type { ReadonlyMapLike, ReadonlySetLike } from "../../util/largeCollections.ts";
 import { JavaHashSet } from "../jvm/hashSet.ts";
 import type { JvmCharset } from "../jvm/strings.ts";
 import type { SnapshotNode } from "../storage/snapshotFormat.ts";
@@ -227,7 +228,7 @@ export class TreeReader {
   }
 
   /** The paths of ephemeral znodes by session ID. Each set can be iterated in batches. */
-  get ephemeralsBySession(): ReadonlyMap<bigint, Pick<JavaHashSet, "iterateBatches">> {
+  get ephemeralsBySession(): ReadonlyMapLike<bigint, Pick<JavaHashSet, "iterateBatches">> {
     return this.ownerIndex.pathsBySession;
   }
 
@@ -311,7 +312,7 @@ export class TreeReader {
   }
 
   /** Paths of the znodes that store quota limits and usage. */
-  get quotaNodePaths(): ReadonlySet<string> {
+  get quotaNodePaths(): ReadonlySetLike<string> {
     return this.quotas.nodePaths;
   }
 

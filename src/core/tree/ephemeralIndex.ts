@@ -1,4 +1,5 @@
 import { assert } from "../../util/assert.ts";
+import { LargeMap, LargeSet } from "../../util/largeCollections.ts";
 import { JavaHashSet } from "../jvm/hashSet.ts";
 import { noNode, type ExpiryScan } from "./nodeRef.ts";
 import type { NodeTable } from "./nodeTable.ts";
@@ -11,7 +12,7 @@ import { StatOffset } from "./znode/statLayout.ts";
  */
 export class OwnerIndex {
   readonly expirableNodes: ExpirableNodes;
-  readonly pathsBySession = new Map<bigint, JavaHashSet>();
+  readonly pathsBySession = new LargeMap<bigint, JavaHashSet>();
   #ephemeralCount = 0;
 
   constructor(nodes: NodeTable) {
@@ -49,8 +50,8 @@ export class OwnerIndex {
 /** Tracks the paths of containers and TTL nodes to find expired ones (ContainerManager.getCandidates). */
 export class ExpirableNodes {
   readonly #nodes: NodeTable;
-  readonly #containers = new Set<string>();
-  readonly #ttlPaths = new Set<string>();
+  readonly #containers = new LargeSet<string>();
+  readonly #ttlPaths = new LargeSet<string>();
 
   constructor(nodes: NodeTable) {
     this.#nodes = nodes;
@@ -70,7 +71,7 @@ export class ExpirableNodes {
   }
 
   startScan(): ExpiryScan {
-    return { containers: this.#containers.values(), ttlPaths: this.#ttlPaths.values(), isDone: false };
+    return { containers: this.#containers.scan(), ttlPaths: this.#ttlPaths.scan(), isDone: false };
   }
 
   /** Advances the scan by up to `maxCount` nodes and returns those that have expired. */

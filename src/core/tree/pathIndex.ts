@@ -1,6 +1,7 @@
 import { writeCachedString } from "../../../protocol/jute/stringCache.ts";
 import { allocateBytes } from "../../../protocol/jute/strings.ts";
 import { assert } from "../../util/assert.ts";
+import { minLargeTableSize } from "../../util/largeCollections.ts";
 import { entriesPerBlock, Int32Column, LinkColumn } from "./columns.ts";
 import { noNode, type NodeRef, type PathLookup } from "./nodeRef.ts";
 import type { PathStore } from "./pathStore.ts";
@@ -239,8 +240,9 @@ const maxCachedPathLength = 256;
  * a cache lookup. A path is cached on its second use, so a bulk create does not flush the cache.
  */
 export class PathCache {
-  readonly #byPath = new Map<string, PathLookup>();
-  readonly #pathBySlot = new Map<NodeRef, string>();
+  readonly #byPath = new Map<string, PathLookup | undefined>();
+  readonly #pathBySlot = new Map<NodeRef, string | undefined>();
+  #pathCount = 0;
   /** Hashes of paths that were looked up once. */
   readonly #seenHashes = new Int32Array(seenHashTableSize);
 
@@ -257,7 +259,9 @@ export class PathCache {
   }
 
   add(path: string, lookup: PathLookup): void {
-    if (this.#byPath.size === maxCachedPaths) this.clear();
+    const keyCount = Math.max(this.#byPath.size, this.#pathBySlot.size);
+    if (this.#pathCount === maxCachedPaths || keyCount === 2 * maxCachedPaths) this.clear();
+    if (this.#pathBySlot.get(lookup.slot) === undefined) this.#pathCount++;
     this.#byPath.set(path, lookup);
     this.#pathBySlot.set(lookup.slot, path);
   }
@@ -266,12 +270,21 @@ export class PathCache {
   evict(slot: NodeRef): void {
     const path = this.#pathBySlot.get(slot);
     if (path === undefined) return;
-    this.#pathBySlot.delete(slot);
-    this.#byPath.delete(path);
+    this.#pathCount--;
+    if (this.#byPath.size < minLargeTableSize) {
+      this.#pathBySlot.delete(slot);
+      this.#byPath.delete(path);
+      return;
+    }
+    // Keep the keys, because a large Map slows down when a key is repeatedly deleted and added. The
+    // collections in largeCollections.ts would add a second lookup to every request.
+    this.#pathBySlot.set(slot, undefined);
+    this.#byPath.set(path, undefined);
   }
 
   clear(): void {
     this.#byPath.clear();
     this.#pathBySlot.clear();
+    this.#pathCount = 0;
   }
 }

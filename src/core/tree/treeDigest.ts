@@ -1,5 +1,6 @@
 import { signedCrc32 } from "../../../protocol/checksums.ts";
 import { assert } from "../../util/assert.ts";
+import { LargeMap } from "../../util/largeCollections.ts";
 import { encodeInto, maxBytesPerCodeUnit, usAscii, type JvmCharset } from "../jvm/strings.ts";
 import type { SnapshotNode } from "../storage/snapshotFormat.ts";
 import type { DigestMismatch, NodeRef, PrecomputedDigests } from "./nodeRef.ts";
@@ -25,7 +26,7 @@ class CharsetDigests {
   readonly deltas: readonly DigestSum[];
   readonly #nodes: NodeTable;
   /** For each znode with a non-ASCII path, the data length at the time the znode was added to `deltas`. */
-  readonly #dataLengths = new Map<NodeRef, number>();
+  readonly #dataLengths = new LargeMap<NodeRef, number>();
   #pathBytes = new Uint8Array(0);
 
   /** Scans the tree for non-ASCII paths. All znode digests must already be computed. */

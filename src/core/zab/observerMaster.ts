@@ -10,6 +10,7 @@ import {
 } from "../../../protocol/records/quorum.ts";
 import { formatHex, getCounter } from "../../../protocol/zxidAndHex.ts";
 import { assert } from "../../util/assert.ts";
+import { LargeMap } from "../../util/largeCollections.ts";
 import { isGeneratedCxid } from "../requests/pipeline/learnerWriteHandler.ts";
 import type { ValidationCallback, ValidationRequest } from "../requests/serverRole.ts";
 import {
@@ -37,7 +38,7 @@ export class SessionOwners<Observer extends object> {
    * The observer that owns each session, or null if the observer master owns it. Sessions that were not
    * created or resumed through this observer master have no entry.
    */
-  readonly #ownerBySessionId = new Map<bigint, Observer | null>();
+  readonly #ownerBySessionId = new LargeMap<bigint, Observer | null>();
   readonly #isSessionLive: (sessionId: bigint) => boolean;
   #pruneThreshold = minPruneThreshold;
 

@@ -1,4 +1,5 @@
 import { assert } from "../../../util/assert.ts";
+import { LargeMap } from "../../../util/largeCollections.ts";
 import { LogRateLimiter } from "../../../util/logRateLimiter.ts";
 import type { Clock } from "../../clock.ts";
 import type { LogMessage } from "../../logMessage.ts";
@@ -39,7 +40,7 @@ interface ConnectionRejection {
 /** Connection counts for one client port. */
 interface PortCounts {
   total: number;
-  readonly byAddress: Map<string, number>;
+  readonly byAddress: LargeMap<string, number>;
 }
 
 /**
@@ -49,8 +50,8 @@ interface PortCounts {
 export class ConnectionLimits {
   readonly #maxPerAddress: number;
   readonly #maxTotal: number;
-  readonly #plaintextCounts: PortCounts = { total: 0, byAddress: new Map() };
-  readonly #secureCounts: PortCounts = { total: 0, byAddress: new Map() };
+  readonly #plaintextCounts: PortCounts = { total: 0, byAddress: new LargeMap() };
+  readonly #secureCounts: PortCounts = { total: 0, byAddress: new LargeMap() };
 
   constructor(maxPerAddress: number, maxTotal: number) {
     this.#maxPerAddress = maxPerAddress;

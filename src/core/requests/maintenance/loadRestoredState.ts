@@ -1,4 +1,5 @@
 import { getCounter, getEpoch, makeZxid } from "../../../../protocol/zxidAndHex.ts";
+import { LargeMap } from "../../../util/largeCollections.ts";
 import type { LogMessage } from "../../logMessage.ts";
 import { SnapshotError } from "../../storage/errors.ts";
 import { readSnapshotStream, type Inflater } from "../../storage/snapshotReader.ts";
@@ -69,7 +70,7 @@ export async function loadRestoredState(
 ): Promise<RestoredState> {
   const { tree, digestEnabled, maxJuteLength, expectedBytes, createInflater, yieldToEventLoop, report } =
     options;
-  const timeouts = new Map<bigint, number>();
+  const timeouts = new LargeMap<bigint, number>();
   const loader = new TreeLoader(tree, timeouts, digestEnabled, maxJuteLength, report);
   const sink = new RestoreSink(loader);
   const readChunkAfterYield = async (): Promise<Uint8Array | null> => {

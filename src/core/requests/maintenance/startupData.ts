@@ -1,3 +1,4 @@
+import { LargeMap } from "../../../util/largeCollections.ts";
 import type { ZabraError } from "../../../util/zabraError.ts";
 import type { LogMessage } from "../../logMessage.ts";
 import { CommittedLog, createCommittedLogAppender } from "../../storage/committedLog.ts";
@@ -50,7 +51,7 @@ export async function loadStartupData(
   storage: ServerStorage,
   listener: StartupListener,
 ): Promise<StartupData> {
-  const timeouts: SessionTimeouts = new Map();
+  const timeouts: SessionTimeouts = new LargeMap();
   const loader = new TreeLoader(tree, timeouts, digestEnabled, maxJuteLength, listener.onDigestMismatch);
   const committedLog = new CommittedLog(commitLogCount);
   listener.onStart(loader, committedLog);

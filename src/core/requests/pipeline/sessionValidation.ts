@@ -1,5 +1,6 @@
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { Fifo } from "../../../util/fifo.ts";
+import { LargeMap } from "../../../util/largeCollections.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { CoreContext } from "../coreContext.ts";
 import type { LeaderLink, ReadBarrier, ValidationCallback, ValidationRequest } from "../serverRole.ts";
@@ -67,7 +68,7 @@ export class SessionValidator {
    * expired. A new leader can start with an empty map, because an election ends all local sessions and
    * discards all forwarded requests.
    */
-  readonly #endedSessions = new Map<bigint, number>();
+  readonly #endedSessions = new LargeMap<bigint, number>();
 
   constructor(
     server: CoreContext,

@@ -1,4 +1,5 @@
 import { assert } from "../../../util/assert.ts";
+import { LargeSet, type ReadonlySetLike } from "../../../util/largeCollections.ts";
 
 /** An element of an `ExpiryQueue`. The queue manages `expiryMs`, so an element can be in only one queue. */
 export interface Expirable {
@@ -14,7 +15,7 @@ export const notQueued = -1;
 /** A group of elements with the same expiry time, as shown by the `dump` command. A bucket may be empty. */
 export interface ExpiryBucket<T> {
   readonly expiryMs: number;
-  readonly elements: ReadonlySet<T>;
+  readonly elements: ReadonlySetLike<T>;
 }
 
 /**
@@ -27,7 +28,7 @@ export interface ExpiryBucket<T> {
  */
 export class ExpiryQueue<T extends Expirable> {
   readonly #intervalMs: number;
-  readonly #elementsByExpiryMs = new Map<number, Set<T>>();
+  readonly #elementsByExpiryMs = new Map<number, LargeSet<T>>();
   #nextExpiryMs: number;
   #count = 0;
   /**
@@ -62,7 +63,7 @@ export class ExpiryQueue<T extends Expirable> {
     if (expiryMs === previousExpiryMs) return false;
     let elements = this.#elementsByExpiryMs.get(expiryMs);
     if (elements === undefined) {
-      elements = new Set();
+      elements = new LargeSet();
       this.#elementsByExpiryMs.set(expiryMs, elements);
     }
     elements.add(element);
@@ -84,7 +85,7 @@ export class ExpiryQueue<T extends Expirable> {
   }
 
   /** Removes and returns the next bucket that is due and not empty. Call it until it returns null. */
-  poll(nowMs: number): ReadonlySet<T> | null {
+  poll(nowMs: number): ReadonlySetLike<T> | null {
     while (nowMs >= this.#nextExpiryMs) {
       if (this.#elementsByExpiryMs.size === 0) {
         // With no buckets left, skip ahead to the current time. This avoids looping once per interval after a

@@ -2,6 +2,7 @@ import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { Touch } from "../../../../protocol/records/quorum.ts";
 import { assert } from "../../../util/assert.ts";
+import { LargeMap, type MapLike } from "../../../util/largeCollections.ts";
 import { containerOwner } from "../../tree/znode/ephemeralOwner.ts";
 import { ExpiryQueue, notQueued, type Expirable, type ExpiryBucket } from "./expiryQueue.ts";
 
@@ -10,7 +11,7 @@ import { ExpiryQueue, notQueued, type Expirable, type ExpiryBucket } from "./exp
  * the monotonic clock. A session expires at most one tick after its timeout.
  */
 export class SessionTracker<Connection extends object = object> implements GlobalSessionRegistry<Connection> {
-  readonly #sessionById = new Map<bigint, Session<Connection>>();
+  readonly #sessionById = new LargeMap<bigint, Session<Connection>>();
   readonly #expiryQueue: ExpiryQueue<Session<Connection>>;
   readonly #isLocal: boolean;
   /**
@@ -167,7 +168,7 @@ const unknownExpiryMs = 0;
 export class LearnerSessionTracker<
   Connection extends object = object,
 > implements GlobalSessionRegistry<Connection> {
-  readonly #sessionById = new Map<bigint, Session<Connection>>();
+  readonly #sessionById = new LargeMap<bigint, Session<Connection>>();
   /** Sessions that were active since the last ping. */
   readonly #touchedSessions = new Set<Session<Connection>>();
   /** Timeouts in ms, by session ID, of recently active sessions that have no connection to this server. */
@@ -499,7 +500,7 @@ export class SessionIdGenerator {
  * The replicated session state: a map from session ID to the timeout, in ms, that createSession logged. It is
  * included in snapshots. Reconnecting with a different timeout does not change it.
  */
-export type SessionTimeouts = Map<bigint, number>;
+export type SessionTimeouts = MapLike<bigint, number>;
 
 /** Applies a logged createSession or closeSession to the map. Other transaction types are ignored. */
 export function applySessionTxn(

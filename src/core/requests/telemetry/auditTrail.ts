@@ -6,6 +6,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import { AclList, Stat, type ACL } from "../../../../protocol/records/client.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { escapeInvisible } from "../../../util/escapeInvisible.ts";
+import { LargeSet } from "../../../util/largeCollections.ts";
 import type { AccessControl } from "../../auth/accessControl.ts";
 import { formatAcl } from "../../auth/aclFormat.ts";
 import { removeAliases } from "../../auth/authId.ts";
@@ -265,7 +266,8 @@ export class AuditTrail {
    * to a client connection.
    */
   #logSessionClose(sessionId: bigint, listedPaths: readonly (string | null)[]): void {
-    const paths = new Set([...listedPaths, ...this.#tree.getEphemerals(sessionId)]);
+    const paths = new LargeSet<string | null>();
+    for (const path of [...listedPaths, ...this.#tree.getEphemerals(sessionId)]) paths.add(path);
     for (const path of paths) this.#logEphemeralDeletion(sessionId, path);
   }
 

@@ -2,6 +2,7 @@ import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { AddWatchMode, EventType, WatcherType } from "../../../../protocol/flags.ts";
 import { assert } from "../../../util/assert.ts";
 import { Fifo } from "../../../util/fifo.ts";
+import { LargeMap, LargeSet } from "../../../util/largeCollections.ts";
 import type { Steps } from "../../../util/yieldPoints.ts";
 import { iterateInJavaMapOrder } from "../../jvm/iterationOrder.ts";
 
@@ -48,16 +49,16 @@ export interface WatchHooks<W extends Watcher> {
 
 const emptyHooks: WatchHooks<Watcher> = { sessions: null };
 
-/** The entry for a path that has multiple watchers or a persistent watch. */
-class SharedEntry<W extends Watcher> {
+/** The modes of each watcher of a path that has multiple watchers or a persistent watch. */
+class SharedEntry<W extends Watcher> extends LargeMap<W, number> {
   /**
    * The path string. All watchers share this instance instead of each retaining the copy from its own
    * request.
    */
   readonly path: WatchPath;
-  readonly modesByWatcher = new Map<W, number>();
 
   constructor(path: WatchPath) {
+    super();
     this.path = path;
   }
 }
@@ -66,8 +67,7 @@ class SharedEntry<W extends Watcher> {
  * The paths watched by one connection. `peakCount` is the set's largest size so far, which is needed to
  * reproduce Java's iteration order in watch dumps.
  */
-class WatchedPaths {
-  readonly paths = new Set<WatchPath>();
+class WatchedPaths extends LargeSet<WatchPath> {
   peakCount = 0;
 }
 
@@ -121,8 +121,8 @@ function isOpen(watcher: Watcher): boolean {
  * closed connections, which can remain in path entries until they are cleaned up.
  */
 export class WatchManager<W extends Watcher> {
-  readonly #entryByPath = new Map<WatchPath, W | SharedEntry<W>>();
-  readonly #pathsByWatcher = new Map<W, WatchedPaths>();
+  readonly #entryByPath = new LargeMap<WatchPath, W | SharedEntry<W>>();
+  readonly #pathsByWatcher = new LargeMap<W, WatchedPaths>();
   /** Closed connections pending cleanup, each with an iterator over the paths still to be removed. */
   readonly #pendingRemovals = new Fifo<{ readonly watcher: W; readonly paths: Iterator<WatchPath> }>();
   #peakPathCount = 0;
@@ -141,7 +141,7 @@ export class WatchManager<W extends Watcher> {
 
   /** Number of paths that a connection watches. */
   getWatchCount(watcher: W): number {
-    return this.#pathsByWatcher.get(watcher)?.paths.size ?? 0;
+    return this.#pathsByWatcher.get(watcher)?.size ?? 0;
   }
 
   /** Number of paths with at least one watch. */
@@ -161,9 +161,7 @@ export class WatchManager<W extends Watcher> {
   getWatchers(path: WatchPath): readonly (readonly [watcher: W, modes: number])[] {
     const entry = this.#entryByPath.get(path);
     if (entry === undefined) return [];
-    const watchers = isSharedEntry(entry)
-      ? Array.from(entry.modesByWatcher)
-      : [[entry, WatcherMode.STANDARD] as const];
+    const watchers = isSharedEntry(entry) ? Array.from(entry) : [[entry, WatcherMode.STANDARD] as const];
     return watchers.filter(([watcher]) => isOpen(watcher));
   }
 
@@ -178,9 +176,9 @@ export class WatchManager<W extends Watcher> {
     }
     if (entry === watcher && mode === WatcherMode.STANDARD) return false;
     const sharedEntry = this.#toSharedEntry(path, entry);
-    const modes = sharedEntry.modesByWatcher.get(watcher) ?? 0;
+    const modes = sharedEntry.get(watcher) ?? 0;
     if ((modes & mode) !== 0) return false;
-    sharedEntry.modesByWatcher.set(watcher, modes | mode);
+    sharedEntry.set(watcher, modes | mode);
     if (modes === 0) this.#addWatchedPath(watcher, sharedEntry.path);
     if (mode === WatcherMode.PERSISTENT_RECURSIVE) this.#recursivePathLengths.add(path);
     return true;
@@ -207,12 +205,12 @@ export class WatchManager<W extends Watcher> {
     if ((modes & ~remainingModes & WatcherMode.PERSISTENT_RECURSIVE) !== 0)
       this.#recursivePathLengths.delete(path);
     if (remainingModes !== 0) {
-      if (isSharedEntry(entry)) entry.modesByWatcher.set(watcher, remainingModes);
+      if (isSharedEntry(entry)) entry.set(watcher, remainingModes);
       return true;
     }
     this.#removeFromEntry(path, entry, watcher);
     const watchedPaths = this.#removeWatchedPath(watcher, path);
-    if (watchedPaths !== undefined && watchedPaths.paths.size === 0) this.#pathsByWatcher.delete(watcher);
+    if (watchedPaths !== undefined && watchedPaths.size === 0) this.#pathsByWatcher.delete(watcher);
     return true;
   }
 
@@ -225,9 +223,9 @@ export class WatchManager<W extends Watcher> {
     const watchedPaths = this.#pathsByWatcher.get(watcher);
     if (watchedPaths === undefined) return 0;
     this.#pathsByWatcher.delete(watcher);
-    this.#watchCount -= watchedPaths.paths.size;
+    this.#watchCount -= watchedPaths.size;
     assert(this.#watchCount >= 0, "watch count underflow");
-    this.#pendingRemovals.push({ watcher, paths: watchedPaths.paths.values() });
+    this.#pendingRemovals.push({ watcher, paths: watchedPaths.keys() });
     return this.removeBatch(maxCount);
   }
 
@@ -291,7 +289,7 @@ export class WatchManager<W extends Watcher> {
       if (!this.#recursivePathLengths.hasLength(end)) continue;
       const entry = this.#entryByPath.get(path.slice(0, end));
       if (entry === undefined || !isSharedEntry(entry)) continue;
-      for (const [watcher, modes] of entry.modesByWatcher) {
+      for (const [watcher, modes] of entry) {
         if ((modes & WatcherMode.PERSISTENT_RECURSIVE) === 0 || watcher.stale) continue;
         if (watcher.lastTriggerId === triggerId) continue;
         watcher.lastTriggerId = triggerId;
@@ -310,9 +308,7 @@ export class WatchManager<W extends Watcher> {
         yield undefined;
         continue;
       }
-      const watchers = isSharedEntry(entry)
-        ? Array.from(entry.modesByWatcher.keys()).filter(isOpen)
-        : [entry];
+      const watchers = isSharedEntry(entry) ? Array.from(entry.keys()).filter(isOpen) : [entry];
       if (watchers.length > 0 && isOpen(watchers[0])) yield [path, watchers];
     }
   }
@@ -323,8 +319,8 @@ export class WatchManager<W extends Watcher> {
    * connection that has since closed.
    */
   *iterateByWatcher(): Generator<[watcher: W, paths: Steps<WatchPath>]> {
-    for (const [watcher, { paths, peakCount }] of Array.from(this.#pathsByWatcher))
-      yield [watcher, iterateInJavaMapOrder(paths, "HashMap", peakCount)];
+    for (const [watcher, paths] of Array.from(this.#pathsByWatcher))
+      yield [watcher, iterateInJavaMapOrder(paths, "HashMap", paths.peakCount)];
   }
 
   #triggerExactPath<Acl>(
@@ -347,35 +343,35 @@ export class WatchManager<W extends Watcher> {
       return 1;
     }
     let count = 0;
-    for (const [watcher, modes] of entry.modesByWatcher) {
+    for (const [watcher, modes] of entry) {
       if (watcher.stale) continue;
       count++;
       const remainingModes = modes & ~WatcherMode.STANDARD;
       if (remainingModes === 0) {
-        entry.modesByWatcher.delete(watcher);
+        entry.delete(watcher);
         this.#removeWatchedPath(watcher, path);
       } else if (remainingModes !== modes) {
-        entry.modesByWatcher.set(watcher, remainingModes);
+        entry.set(watcher, remainingModes);
       }
       if (watcher.lastTriggerId === triggerId) continue;
       watcher.lastTriggerId = triggerId;
       listener.notify(watcher, type, path, acl);
     }
-    if (entry.modesByWatcher.size === 0) this.#entryByPath.delete(path);
+    if (entry.size === 0) this.#entryByPath.delete(path);
     return count;
   }
 
   #getModes(entry: W | SharedEntry<W> | undefined, watcher: W): number {
     if (entry === watcher) return WatcherMode.STANDARD;
     if (entry === undefined || !isSharedEntry(entry)) return 0;
-    return entry.modesByWatcher.get(watcher) ?? 0;
+    return entry.get(watcher) ?? 0;
   }
 
   /** Returns the path's entry as a `SharedEntry`, creating one if necessary. */
   #toSharedEntry(path: WatchPath, entry: W | SharedEntry<W> | undefined): SharedEntry<W> {
     if (entry !== undefined && isSharedEntry(entry)) return entry;
     const sharedEntry = new SharedEntry<W>(path);
-    if (entry !== undefined) sharedEntry.modesByWatcher.set(entry, WatcherMode.STANDARD);
+    if (entry !== undefined) sharedEntry.set(entry, WatcherMode.STANDARD);
     this.#setEntry(path, sharedEntry);
     return sharedEntry;
   }
@@ -387,8 +383,8 @@ export class WatchManager<W extends Watcher> {
 
   #removeFromEntry(path: WatchPath, entry: W | SharedEntry<W>, watcher: W): void {
     if (isSharedEntry(entry)) {
-      entry.modesByWatcher.delete(watcher);
-      if (entry.modesByWatcher.size > 0) return;
+      entry.delete(watcher);
+      if (entry.size > 0) return;
     }
     this.#entryByPath.delete(path);
   }
@@ -399,15 +395,15 @@ export class WatchManager<W extends Watcher> {
       watchedPaths = new WatchedPaths();
       this.#pathsByWatcher.set(watcher, watchedPaths);
     }
-    watchedPaths.paths.add(path);
-    if (watchedPaths.paths.size > watchedPaths.peakCount) watchedPaths.peakCount = watchedPaths.paths.size;
+    watchedPaths.add(path);
+    if (watchedPaths.size > watchedPaths.peakCount) watchedPaths.peakCount = watchedPaths.size;
     this.#watchCount++;
     if (this.#hooks.sessions !== null) this.#hooks.sessions.onWatchSet(watcher, path);
   }
 
   #removeWatchedPath(watcher: W, path: WatchPath): WatchedPaths | undefined {
     const watchedPaths = this.#pathsByWatcher.get(watcher);
-    const wasRemoved = watchedPaths !== undefined && watchedPaths.paths.delete(path);
+    const wasRemoved = watchedPaths !== undefined && watchedPaths.delete(path);
     assert(wasRemoved || watcher.stale, "watch was already removed");
     if (wasRemoved) this.#watchCount--;
     return watchedPaths;

@@ -1,5 +1,6 @@
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { assert } from "../../../util/assert.ts";
+import { LargeMap } from "../../../util/largeCollections.ts";
 import { StatOffset } from "../../tree/znode/statLayout.ts";
 import type { OutstandingChanges } from "./outstandingChanges.ts";
 import type { PrepContext, Submission } from "./prepContext.ts";
@@ -33,7 +34,7 @@ export function prepareCloseSession(context: PrepContext, request: Submission): 
  */
 function selectPathsToLog(paths: string[], maxBytes: number): string[] {
   if (countPathsWithinLimit(paths, maxBytes) === paths.length) return paths;
-  const pathByParent = new Map<string, string>();
+  const pathByParent = new LargeMap<string, string>();
   for (const path of paths) pathByParent.set(path.slice(0, path.lastIndexOf("/")), path);
   const selectedPaths = [...pathByParent.values()];
   return selectedPaths.slice(0, countPathsWithinLimit(selectedPaths, maxBytes));
@@ -44,7 +45,7 @@ function selectPathsToLog(paths: string[], maxBytes: number): string[] {
  * nodes under a few parents.
  */
 function removeAll(changes: OutstandingChanges, zxid: bigint, paths: readonly string[]): void {
-  const removedCountByParent = new Map<string, number>();
+  const removedCountByParent = new LargeMap<string, number>();
   for (const path of paths) {
     const node = changes.find(path);
     if (node === null) continue;

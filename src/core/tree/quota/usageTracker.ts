@@ -1,4 +1,5 @@
 import { assert } from "../../../util/assert.ts";
+import { LargeMap, LargeSet, type ReadonlySetLike } from "../../../util/largeCollections.ts";
 import { noNode } from "../nodeRef.ts";
 import type { NodeTable } from "../nodeTable.ts";
 import {
@@ -12,11 +13,11 @@ import {
 } from "./statsTrack.ts";
 
 interface TrieNode {
-  readonly children: Map<string, TrieNode>;
+  readonly children: LargeMap<string, TrieNode>;
   isRegistered: boolean;
 }
 
-const createTrieNode = (): TrieNode => ({ children: new Map(), isRegistered: false });
+const createTrieNode = (): TrieNode => ({ children: new LargeMap(), isRegistered: false });
 
 /** A set of registered paths that supports longest-prefix lookup (PathTrie). */
 export class PathTrie {
@@ -97,7 +98,7 @@ function splitPath(path: string): string[] {
 export class QuotaRegistry {
   readonly #nodes: NodeTable;
   readonly #trie = new PathTrie();
-  readonly #nodePaths = new Set<string>();
+  readonly #nodePaths = new LargeSet<string>();
 
   constructor(nodes: NodeTable) {
     this.#nodes = nodes;
@@ -109,7 +110,7 @@ export class QuotaRegistry {
   }
 
   /** Paths of all zookeeper_limits and zookeeper_stats znodes under /zookeeper/quota. */
-  get nodePaths(): ReadonlySet<string> {
+  get nodePaths(): ReadonlySetLike<string> {
     return this.#nodePaths;
   }
 

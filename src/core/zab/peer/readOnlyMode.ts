@@ -1,4 +1,5 @@
 import { assert } from "../../../util/assert.ts";
+import { LargeSet } from "../../../util/largeCollections.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { ProposedTxn } from "../roleInterfaces.ts";
 import type { PeerData } from "./peerData.ts";
@@ -23,7 +24,7 @@ export class ReadOnlyService {
    * IDs of the local sessions that ended when this server last stopped serving as a leader or learner, or in
    * read-only mode since then.
    */
-  readonly #endedSessionIds = new Set<bigint>();
+  readonly #endedSessionIds = new LargeSet<bigint>();
 
   /** @param isEnabled If false, the service never starts. */
   constructor(isEnabled: boolean, tickTimeMs: number, io: Pick<PeerIo, "clientListener" | "report">) {
