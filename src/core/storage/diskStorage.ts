@@ -6,6 +6,7 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { stageFile } from "./atomicFile.ts";
 import { readHistory } from "./catchUpReader.ts";
 import type { CommittedProposal } from "./committedLog.ts";
+import { SnapshotCanceledError } from "./errors.ts";
 import { formatSnapshotName, parseLogName } from "./fileNames.ts";
 import { datasync, writeAt, type FileSystem } from "./fileSystem.ts";
 import { formatFinalSnapshotName, omitSyncs, recordShutdown } from "./finalSnapshot.ts";
@@ -20,12 +21,32 @@ import {
   prepareSnapshot,
   writeSnapshot,
   type Deflater,
+  type SliceWaiter,
   type SnapshotOptions,
   type WrittenSnapshot,
 } from "./snapshotWriter.ts";
 import { recover, replayLogs, type RecoveryResult } from "./startupRecovery.ts";
 import { truncateAfter } from "./truncation.ts";
 import type { RecoveryListener, SnapshotSink, SnapshotSource, TxnLog, TxnSink } from "./types.ts";
+
+/**
+ * Once the log has grown by `unpacedLogBytes` during a snapshot, the snapshot advances by this many bytes
+ * for each logged byte. A crash replays what was logged during two snapshots, which is then about the size
+ * of one snapshot.
+ */
+const snapshotBytesPerLogByte = 2;
+/** Replaying this much takes about a second, which is not worth delaying clients for. */
+const unpacedLogBytes = 64 * 1024 * 1024;
+
+/** A snapshot of up to this size is never canceled, because finishing it takes only milliseconds. */
+const maxShortSnapshotBytes = 1024 * 1024;
+
+/**
+ * - `background`: throttled, and canceled by `drain` or a shutdown.
+ * - `awaited`: runs at full speed, and is canceled by a shutdown.
+ * - `required`: runs at full speed, and is never canceled.
+ */
+type SnapshotPriority = "background" | "awaited" | "required";
 
 /** Storage settings from zoo.cfg. Sizes are in bytes. */
 export interface StorageOptions {
@@ -51,9 +72,9 @@ interface StorageDeps {
   readonly random: () => number;
   /**
    * Yields to the event loop, then resolves to the maximum number of znodes for the next snapshot slice. The
-   * snapshot is throttled unless `isAwaited` indicates that another operation is waiting for it.
+   * snapshot is throttled unless `isUrgent` indicates that it is awaited or lags behind the log.
    */
-  readonly waitForNextSlice: (isAwaited: boolean) => Promise<number>;
+  readonly waitForNextSlice: (isUrgent: boolean) => Promise<number>;
   readonly createDeflater: () => Deflater;
   readonly createInflater: () => Inflater;
 }
@@ -92,8 +113,8 @@ export interface ServerStorage extends TxnLog {
   flushIfDue(): boolean;
   /**
    * Writes a snapshot incrementally while logging continues in a new file. Returns false if another snapshot
-   * is in progress. The snapshot runs at low priority unless `isAwaited` is true or another operation starts
-   * waiting for it.
+   * is in progress, or if the snapshot was canceled. The snapshot runs at low priority unless `isAwaited` is
+   * true.
    */
   takeSnapshot(source: SnapshotSource, isAwaited?: boolean): Promise<boolean>;
   /**
@@ -106,7 +127,10 @@ export interface ServerStorage extends TxnLog {
    * null for in-memory storage.
    */
   prepareState(source: SnapshotSource): Promise<PreparedState | null>;
-  /** Resolves when all log and snapshot writes have completed. Later transactions go to a new log file. */
+  /**
+   * Cancels a long low-priority snapshot, and resolves when all log and snapshot writes have completed. Later
+   * transactions go to a new log file.
+   */
   drain(): Promise<void>;
   /**
    * Deletes the logs that start at or before `zxid`, so that a leader cannot sync learners from logs that
@@ -142,7 +166,11 @@ export class DiskStorage implements ServerStorage {
   #logWriter: LogWriter;
   readonly #snapshotTrigger: SnapshotTrigger;
   #pendingSnapshot: Promise<void> | null = null;
-  #isSnapshotAwaited = false;
+  /** Number of callers in `#waitForSnapshots`. */
+  #snapshotWaiterCount = 0;
+  #isShuttingDown = false;
+  /** Total size of the transactions that have been appended. */
+  #appendedBytes = 0;
   #snapshotBytes = 0;
   /**
    * Zxid of the last snapshot that was loaded or written. A new snapshot with the same zxid overwrites the
@@ -196,9 +224,19 @@ export class DiskStorage implements ServerStorage {
     await Promise.allSettled(Array.from(new Set([snapshots, logs]), probeDir));
   }
 
-  async drain(): Promise<void> {
-    this.#isSnapshotAwaited = true;
+  /** Cancels long snapshots from now on, except for a repair and the final snapshot. */
+  beginShutdown(): void {
+    this.#isShuttingDown = true;
+  }
+
+  async #waitForSnapshots(): Promise<void> {
+    this.#snapshotWaiterCount++;
     while (this.#pendingSnapshot !== null) await this.#pendingSnapshot;
+    this.#snapshotWaiterCount--;
+  }
+
+  async drain(): Promise<void> {
+    while (this.#pendingSnapshot !== null) await this.#waitForSnapshots();
     await this.#logWriter.close();
     const { lastZxid } = this.#logWriter;
     this.#logWriter = this.#createLogWriter();
@@ -269,7 +307,7 @@ export class DiskStorage implements ServerStorage {
   async repair(source: SnapshotSource, wallMs: number): Promise<string[]> {
     const { dirs, snapshot } = this.#options;
     const name = formatSnapshotName(source.zxid, snapshot.compression);
-    const write = (): Promise<unknown> => this.#writeSnapshot(source, true);
+    const write = (): Promise<unknown> => this.#writeSnapshot(source, "required");
     const quarantineDirs = await replaceCorruptData(this.#deps.fileSystem, dirs, wallMs, name, write);
     this.#logWriter.baseZxid = source.zxid;
     this.#isDataIntact = true;
@@ -289,6 +327,7 @@ export class DiskStorage implements ServerStorage {
 
   end(zxid: bigint): void {
     const bytes = this.#logWriter.end(zxid);
+    this.#appendedBytes += bytes;
     if (this.#snapshotTrigger.add(bytes) && this.#pendingSnapshot === null) {
       this.#snapshotTrigger.reset();
       // As in ZooKeeper, all transactions appended so far go to the old log file.
@@ -324,18 +363,27 @@ export class DiskStorage implements ServerStorage {
       source.end();
       return false;
     }
-    await this.#writeSnapshot(source, isAwaited);
-    return true;
+    try {
+      await this.#writeSnapshot(source, isAwaited ? "awaited" : "background");
+      return true;
+    } catch (error) {
+      if (error instanceof SnapshotCanceledError) return false;
+      throw error;
+    }
   }
 
   async takeNextSnapshot(source: () => SnapshotSource): Promise<WrittenSnapshot> {
     while (this.#pendingSnapshot !== null) await this.#pendingSnapshot;
-    return this.#writeSnapshot(source(), false);
+    return this.#writeSnapshot(source(), "background");
   }
 
   async prepareState(source: SnapshotSource): Promise<PreparedState> {
     while (this.#pendingSnapshot !== null) await this.#pendingSnapshot;
-    const { stagedFile, ...writtenSnapshot } = await this.#runSnapshotWriter(source, false, prepareSnapshot);
+    const { stagedFile, ...writtenSnapshot } = await this.#runSnapshotWriter(
+      source,
+      "background",
+      prepareSnapshot,
+    );
     return {
       install: async () => {
         // Roll the log, because `deleteLogs` will delete the current log file.
@@ -364,10 +412,10 @@ export class DiskStorage implements ServerStorage {
     await this.refreshSizes();
   }
 
-  async #writeSnapshot(source: SnapshotSource, isAwaited: boolean): Promise<WrittenSnapshot> {
+  async #writeSnapshot(source: SnapshotSource, priority: SnapshotPriority): Promise<WrittenSnapshot> {
     let writtenSnapshot: WrittenSnapshot | null = null;
     try {
-      writtenSnapshot = await this.#runSnapshotWriter(source, isAwaited, writeSnapshot);
+      writtenSnapshot = await this.#runSnapshotWriter(source, priority, writeSnapshot);
       return writtenSnapshot;
     } finally {
       await this.#recordSnapshot(writtenSnapshot, source.zxid);
@@ -377,19 +425,28 @@ export class DiskStorage implements ServerStorage {
   /** Runs the given snapshot writer. Only one snapshot is written at a time. */
   async #runSnapshotWriter<Result>(
     source: SnapshotSource,
-    isAwaited: boolean,
+    priority: SnapshotPriority,
     write: (...args: Parameters<typeof writeSnapshot>) => Promise<Result>,
   ): Promise<Result> {
     assert(this.#pendingSnapshot === null, "another snapshot is already in progress");
-    this.#isSnapshotAwaited = isAwaited;
     const { fileSystem, createDeflater } = this.#deps;
     const { dirs, snapshot } = this.#options;
-    const waitForNextSlice = (): Promise<number> => this.#deps.waitForNextSlice(this.#isSnapshotAwaited);
+    const pacedFromBytes = this.#appendedBytes + unpacedLogBytes;
+    const getTargetBytes = (): number => (this.#appendedBytes - pacedFromBytes) * snapshotBytesPerLogByte;
+    const waitForNextSlice: SliceWaiter = (serializedBytes) => {
+      const isUnwanted =
+        (priority !== "required" && this.#isShuttingDown) ||
+        (priority === "background" && this.#snapshotWaiterCount > 0);
+      if (isUnwanted && serializedBytes > maxShortSnapshotBytes) throw new SnapshotCanceledError();
+      return this.#deps.waitForNextSlice(
+        isUnwanted || priority !== "background" || serializedBytes < getTargetBytes(),
+      );
+    };
     const writePromise = write(
       fileSystem,
       dirs.snapshots,
       source,
-      snapshot,
+      { ...snapshot, getTargetBytes },
       waitForNextSlice,
       createDeflater,
     );
@@ -400,6 +457,7 @@ export class DiskStorage implements ServerStorage {
     try {
       return await writePromise;
     } catch (error) {
+      if (error instanceof SnapshotCanceledError) throw error;
       const reason = `cannot write a snapshot to ${dirs.snapshots}: ${getErrorMessage(error)}`;
       throw new ZabraError(reason, "", { code: "WRITE_FAILED", cause: error });
     } finally {
@@ -457,10 +515,10 @@ export class DiskStorage implements ServerStorage {
     this.#logBytes = logBytes;
   }
 
-  /** Waits for any snapshot in progress, then flushes and closes the log. */
+  /** Finishes or cancels any snapshot in progress, then flushes and closes the log. */
   async close(): Promise<void> {
-    this.#isSnapshotAwaited = true;
-    await this.#pendingSnapshot;
+    this.beginShutdown();
+    await this.#waitForSnapshots();
     try {
       await this.#logWriter.close();
     } finally {
@@ -513,8 +571,11 @@ export class DiskStorage implements ServerStorage {
       files.snapshots.length > 0
         ? formatFinalSnapshotName(files, lastZxid)
         : formatSnapshotName(lastZxid, "none");
-    await this.#runSnapshotWriter(createSource(lastZxid), true, (_disk, dir, source, snapshot, ...args) =>
-      writeSnapshot(fileSystem, dir, source, { ...snapshot, name, compression: "none" }, ...args),
+    await this.#runSnapshotWriter(
+      createSource(lastZxid),
+      "required",
+      (_disk, dir, source, snapshot, ...args) =>
+        writeSnapshot(fileSystem, dir, source, { ...snapshot, name, compression: "none" }, ...args),
     );
   }
 }

@@ -22,6 +22,14 @@ export class SnapshotAbortedError extends Error {
   }
 }
 
+/** Thrown when a snapshot is canceled because a more urgent operation would have to wait for it. */
+export class SnapshotCanceledError extends Error {
+  constructor() {
+    super("the snapshot was canceled by an election, a restore or a shutdown; try again");
+    this.name = "SnapshotCanceledError";
+  }
+}
+
 const repairableCodes: ReadonlySet<ZabraErrorCode> = new Set([
   "DAMAGED_LOG",
   "DAMAGED_SNAPSHOT",

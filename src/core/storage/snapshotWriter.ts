@@ -25,6 +25,8 @@ export interface SnapshotOptions {
   readonly includeLastZxid: boolean;
   /** Replaces the regular file name. */
   readonly name?: string;
+  /** Returns how many bytes the snapshot should have serialized by now to keep pace with the log. */
+  readonly getTargetBytes?: () => number;
 }
 
 /**
@@ -35,6 +37,15 @@ const maxSliceBytes = 128 * 1024;
 const maxSliceNodes = 400;
 /** Maximum number of znodes in the first slice, which is small because the server's load is not known yet. */
 const maxFirstSliceNodes = 50;
+/** Limits on what a snapshot that lags behind the log serializes without yielding. */
+const maxCatchUpSlices = 128;
+const maxCatchUpBytes = 16 * 1024 * 1024;
+
+/**
+ * Yields to the event loop, and then resolves to the maximum number of znodes for the next slice. Throws to
+ * cancel the snapshot.
+ */
+export type SliceWaiter = (serializedBytes: number) => Promise<number>;
 
 /** Minimum size of a file write, to amortize the fixed cost of each write. */
 const minWriteBytes = 64 * 1024;
@@ -53,15 +64,13 @@ export interface WrittenSnapshot {
 /**
  * Writes a snapshot incrementally and returns its name and size. The file is written as `<name>.tmp`, synced
  * and renamed, and then the directory is synced, so a partial snapshot never appears under the final name.
- * `waitForNextSlice` yields to the event loop and then returns the maximum number of znodes for the next
- * slice.
  */
 export async function writeSnapshot(
   fileSystem: FileSystem,
   directory: string,
   source: SnapshotSource,
   options: SnapshotOptions,
-  waitForNextSlice: () => Promise<number>,
+  waitForNextSlice: SliceWaiter,
   createDeflater: () => Deflater,
 ): Promise<WrittenSnapshot> {
   const { stagedFile, ...snapshot } = await prepareSnapshot(
@@ -82,7 +91,7 @@ export async function prepareSnapshot(
   directory: string,
   source: SnapshotSource,
   options: SnapshotOptions,
-  waitForNextSlice: () => Promise<number>,
+  waitForNextSlice: SliceWaiter,
   createDeflater: () => Deflater,
 ): Promise<WrittenSnapshot & { readonly stagedFile: StagedFile }> {
   assert(source.zxid >= 0n, "cannot write a snapshot without data");
@@ -106,7 +115,7 @@ async function writeSections(
   output: SnapshotOutput,
   source: SnapshotSource,
   options: SnapshotOptions,
-  waitForNextSlice: () => Promise<number>,
+  waitForNextSlice: SliceWaiter,
 ): Promise<void> {
   const { writer } = output;
   writer.writeInt(snapshotMagic);
@@ -116,9 +125,11 @@ async function writeSections(
   await output.flush();
   source.writeAcls(writer);
   await output.flush();
-  for (let nodeLimit = maxFirstSliceNodes; source.writeNodes(writer, maxSliceBytes, nodeLimit);) {
+  for (let nodeLimit = maxFirstSliceNodes; ;) {
+    const lagBytes = (options.getTargetBytes?.() ?? 0) - output.serializedBytes;
+    if (!writeSlices(source, writer, nodeLimit, lagBytes)) break;
     if (writer.length >= minWriteBytes) await output.flush();
-    nodeLimit = await waitForNextSlice();
+    nodeLimit = await waitForNextSlice(output.serializedBytes);
   }
   const { zxid, digest } = source.getFinalDigest();
   writer.writeString("/");
@@ -136,6 +147,23 @@ async function writeSections(
     output.writeSeal();
   }
   await output.flush();
+}
+
+/**
+ * Serializes one slice, or several if the snapshot lags. A busy server logs much more than one slice in each
+ * event-loop iteration, so shorter pauses would not be enough. Returns whether znodes remain.
+ */
+function writeSlices(
+  source: SnapshotSource,
+  writer: JuteWriter,
+  nodeLimit: number,
+  lagBytes: number,
+): boolean {
+  const targetLength = writer.length + Math.min(lagBytes, maxCatchUpBytes);
+  let hasMoreNodes = source.writeNodes(writer, maxSliceBytes, nodeLimit);
+  for (let count = 1; hasMoreNodes && count < maxCatchUpSlices && writer.length < targetLength; count++)
+    hasMoreNodes = source.writeNodes(writer, maxSliceBytes, maxSliceNodes);
+  return hasMoreNodes;
 }
 
 /**
@@ -175,6 +203,7 @@ class SnapshotOutput {
   #checksum = 1;
   /** Number of bytes in `writer` that are already included in the checksum. */
   #checksumOffset = 0;
+  #flushedBytes = 0;
   #position = 0;
   #unsyncedBytes = 0;
 
@@ -182,6 +211,11 @@ class SnapshotOutput {
     this.#file = file;
     this.#compression = compression;
     this.#deflater = deflater;
+  }
+
+  /** The size so far, before compression. */
+  get serializedBytes(): number {
+    return this.#flushedBytes + this.writer.length;
   }
 
   async start(): Promise<void> {
@@ -206,6 +240,7 @@ class SnapshotOutput {
     if (this.#deflater !== null) await this.#write(await this.#deflater.push(bytes));
     else if (this.#compression === "snappy") await this.#writeSnappy(bytes);
     else await this.#write(bytes);
+    this.#flushedBytes += bytes.length;
     this.writer.clear();
     this.#checksumOffset = 0;
   }

@@ -229,13 +229,14 @@ export class ServerDisk implements StorageListener {
     const { core } = this.#stateMachines;
     if (core === null || this.#lifecycle.hasFailed) return;
     const zxid = formatHex(core.lastProcessedZxid);
-    await this.#timeSnapshot(core.metrics, this.storage.takeSnapshot(core.createSnapshotSource(), false));
-    this.#log.debug({ zxid }, "snapshot written");
+    const snapshot = this.storage.takeSnapshot(core.createSnapshotSource(), false);
+    await this.#timeSnapshot(core.metrics, snapshot);
+    if (await snapshot) this.#log.debug({ zxid }, "snapshot written");
   }
 
   /**
    * Records the duration of a snapshot. Records nothing if `snapshotPromise` resolves to false, which means
-   * that the snapshot was skipped because another was in progress.
+   * that the snapshot was canceled, or skipped because another was in progress.
    */
   async #timeSnapshot({ summaries }: ServerMetrics, snapshotPromise: Promise<unknown>): Promise<void> {
     const startMs = monotonicMs();

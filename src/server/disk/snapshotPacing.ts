@@ -14,14 +14,14 @@ const maxNodesPerSlice = 2000;
 /** A gap between slices longer than this is assumed to mark the start of a new snapshot. */
 const maxSlicePauseMs = 200;
 
-/** Number of znodes per slice when a caller is waiting for the snapshot. */
-const nodesPerAwaitedSlice = 400;
+/** Number of znodes per slice when the snapshot is awaited or lags behind the log. */
+const nodesPerUrgentSlice = 400;
 
 /**
  * Returns the `waitForNextSlice` function, which pauses between snapshot slices and returns the next slice
  * size.
  */
-export function createSlicePacer(): (isAwaited: boolean) => Promise<number> {
+export function createSlicePacer(): (isUrgent: boolean) => Promise<number> {
   let lastSliceStartMs = monotonicMs();
   /** Moving average of the time per znode, which is several times higher on a slow or busy machine. */
   let msPerNode = minMsPerNode;
@@ -43,9 +43,9 @@ export function createSlicePacer(): (isAwaited: boolean) => Promise<number> {
       msPerNode = Math.max(minMsPerNode, msPerNode + (measuredMsPerNode - msPerNode) / 8);
     });
   };
-  return (isAwaited) =>
+  return (isUrgent) =>
     new Promise((resolve) => {
-      if (isAwaited) setImmediate(resolve, nodesPerAwaitedSlice);
+      if (isUrgent) setImmediate(resolve, nodesPerUrgentSlice);
       else setTimeout(runSlice, slicePauseMs, resolve);
     });
 }

@@ -164,6 +164,7 @@ export class EnsembleMember
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.peer.stop();
+    this.#disk.beginShutdown();
     this.#learnerAcceptor.stopListening();
     this.#leaderConnection.disconnect();
     this.#restoreForwarder.close();

@@ -99,6 +99,11 @@ export class PeerDisk {
     return this.#queueTail;
   }
 
+  /** See `DiskStorage.beginShutdown`. */
+  beginShutdown(): void {
+    this.#storage.beginShutdown();
+  }
+
   append(zxid: bigint, data: Uint8Array): void {
     this.#storage.append(zxid, data);
   }
@@ -159,6 +164,8 @@ export class PeerDisk {
       const { tree, timeouts } = this.#data;
       const snapshot = this.#storage.takeSnapshot(tree.createSnapshot(zxid, timeouts));
       await (this.#listener.timeSnapshot?.(snapshot) ?? snapshot);
+      // A shutdown has canceled the snapshot, so the old files remain this server's state.
+      if (!(await snapshot)) return;
       // Discard any transactions that this server logged after `zxid`, because they were never committed.
       await this.#storage.truncateAfter(zxid);
       this.#listener.handleInput(done);
@@ -216,8 +223,8 @@ export class PeerDisk {
 
   whenIdle(done: () => void): void {
     this.#enqueue(async () => {
-      // Wait for any snapshot in progress, because it may include transactions that the next leader will
-      // truncate.
+      // Finish or cancel any snapshot in progress, because it may include transactions that the next leader
+      // will truncate.
       await this.#storage.drain();
       this.#listener.handleInput(done);
     });

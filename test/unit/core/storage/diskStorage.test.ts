@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import type { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { estimateTxnBytes, readHistory } from "../../../../src/core/storage/catchUpReader.ts";
 import { DiskStorage, type StorageOptions } from "../../../../src/core/storage/diskStorage.ts";
 import { MemoryStorage } from "../../../../src/core/storage/memoryStorage.ts";
@@ -42,6 +43,7 @@ async function createFixture(
   disk = new SimulatedDisk(),
   isPaused = false,
   overrides: Partial<StorageOptions> = {},
+  onSlice?: () => void,
 ): Promise<Fixture> {
   const model = new StorageModel();
   const events: string[] = [];
@@ -56,6 +58,7 @@ async function createFixture(
       fileSystem: disk,
       random: () => 0,
       waitForNextSlice: (isAwaited) => {
+        onSlice?.();
         awaitedFlags.push(isAwaited);
         return resumePromise.then(() => 400);
       },
@@ -81,6 +84,74 @@ async function createFixture(
 
 const listFileNames = async (disk: SimulatedDisk): Promise<string[]> =>
   ((await disk.list(dataDir)) ?? []).map(({ name }) => name).sort();
+
+const mebibyte = 1024 * 1024;
+
+/** A source that writes `sizeBytes` of padding, in slices of 128 KiB. */
+class PaddingSource extends ModelSnapshotSource {
+  remainingBytes: number;
+
+  constructor(model: StorageModel, sizeBytes: number) {
+    super(model);
+    this.remainingBytes = sizeBytes;
+  }
+
+  override writeNodes(writer: JuteWriter): boolean {
+    writer.writeBytes(new Uint8Array(mebibyte / 8));
+    return (this.remainingBytes -= mebibyte / 8) > 0;
+  }
+}
+
+describe("DiskStorage with a long snapshot", () => {
+  for (const [method, isAwaited] of [
+    ["drain", false],
+    ["close", false],
+    ["close", true],
+  ] as const)
+    it(`cancels ${isAwaited ? "an awaited" : "a background"} snapshot on ${method}() and keeps the log`, async () => {
+      const { storage, append, model, disk } = await createFixture();
+      await storage.takeSnapshot(new ModelSnapshotSource(model));
+      append(1n);
+      const snapshot = storage.takeSnapshot(new PaddingSource(model, 4 * mebibyte), isAwaited);
+      await storage[method]();
+      expect(await snapshot).to.equal(false);
+      expect(storage.lastSnapshotZxid).to.equal(0n);
+      expect(await listFileNames(disk)).to.deep.equal(["log.1", "snapshot.0"]);
+      expect((await createFixture(disk)).model.lastZxid).to.equal(1n);
+    });
+
+  it("cancels a queued snapshot on drain(), but not a later snapshot", async () => {
+    const { storage, model } = await createFixture();
+    const createSource = (): PaddingSource => new PaddingSource(model, 2 * mebibyte);
+    const [, queuedResult] = await Promise.all([
+      storage.takeSnapshot(createSource(), false),
+      storage.takeNextSnapshot(createSource).catch(String),
+      storage.drain(),
+    ]);
+    expect(queuedResult).to.include("canceled by an election");
+    expect(await storage.takeSnapshot(createSource(), false)).to.equal(true);
+  });
+
+  it("finishes the final snapshot", async () => {
+    const { storage, append, model, disk } = await createFixture();
+    append(1n);
+    await storage.close();
+    await storage.writeFinalSnapshot(1n, () => new PaddingSource(model, 2 * mebibyte));
+    expect(await listFileNames(disk)).to.include("snapshot.1");
+  });
+
+  for (const txnBytes of [1024, mebibyte])
+    it(`keeps pace with transactions of ${txnBytes} bytes`, async function () {
+      this.timeout(60_000);
+      const body = new Uint8Array(txnBytes);
+      let zxid = 0n;
+      const { storage, model } = await createFixture(new SimulatedDisk(), false, {}, () => {
+        for (let bytes = 0; bytes < mebibyte; bytes += txnBytes) storage.append(++zxid, body);
+      });
+      await storage.takeSnapshot(new PaddingSource(model, 12 * mebibyte), false);
+      expect((Number(zxid) * txnBytes) / mebibyte).to.be.within(64, 64 + 12 / 2);
+    });
+});
 
 describe("DiskStorage", () => {
   it("recovers after a power failure at any point of a truncation", async () => {
@@ -204,7 +275,7 @@ describe("DiskStorage", () => {
     expect(events.at(-1)).to.equal("synced 20");
   });
 
-  it("speeds up a background snapshot once a caller waits for it", async () => {
+  it("speeds up a short background snapshot once a caller waits for it", async () => {
     const {
       storage,
       append,
