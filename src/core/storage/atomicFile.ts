@@ -1,6 +1,6 @@
 import { assert } from "../../util/assert.ts";
 import { datasync, writeAt, type FileHandle, type FileSystem } from "./fileSystem.ts";
-import { listExistingDir } from "./findDataFiles.ts";
+import { isFileListed } from "./findDataFiles.ts";
 
 const maxTextFileBytes = 4096;
 
@@ -45,7 +45,7 @@ export async function readTextFile(
   directory: string,
   name: string,
 ): Promise<string | null> {
-  if (!(await listExistingDir(fileSystem, directory)).some((entry) => entry.name === name)) return null;
+  if (!(await isFileListed(fileSystem, directory, name))) return null;
   return readExistingTextFile(fileSystem, `${directory}/${name}`);
 }
 

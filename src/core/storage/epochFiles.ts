@@ -3,7 +3,7 @@ import { assert } from "../../util/assert.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { replaceTextFile } from "./atomicFile.ts";
 import { hasErrorCode, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
-import { listExistingDir } from "./findDataFiles.ts";
+import { isFileListed } from "./findDataFiles.ts";
 
 /**
  * Name of the file, stored next to the epoch files, that holds a committed zxid in hexadecimal. ZooKeeper
@@ -120,7 +120,7 @@ function createEpochError(file: string, problem: string): ZabraError {
  */
 async function readEpoch(fileSystem: FileSystem, directory: string, kind: EpochKind): Promise<number | null> {
   const name = fileNameByKind[kind];
-  const isListed = (await listExistingDir(fileSystem, directory)).some((entry) => entry.name === name);
+  const isListed = await isFileListed(fileSystem, directory, name);
   let file: FileHandle;
   try {
     file = await fileSystem.open(`${directory}/${name}`, "r");

@@ -32,6 +32,8 @@ export interface FileHandle extends ReadableFile {
  */
 export type OpenMode = "r" | "r+" | "w" | "wx";
 
+export type NameFilter = (name: string) => boolean;
+
 /** A file in a directory. */
 export interface DirectoryEntry {
   readonly name: string;
@@ -51,8 +53,10 @@ export interface FileSystem {
   /**
    * Lists the files in a directory, or resolves to null if the directory does not exist. Rejects if `stat`
    * fails for a data file (`isDataFile`), because the file may still exist.
+   *
+   * @param isNeeded Lets the listing omit other files, which saves a `stat` for each of them.
    */
-  list(directory: string): Promise<DirectoryEntry[] | null>;
+  list(directory: string, isNeeded?: NameFilter): Promise<DirectoryEntry[] | null>;
   makeDirectory(directory: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
@@ -111,7 +115,7 @@ export function wrapDiskErrors(fileSystem: FileSystem, code: DiskErrorCode): Fil
         createDiskError(operation, path, error, code),
       );
     },
-    list: (directory) => wrapErrors("read", directory, fileSystem.list(directory)),
+    list: (directory, isNeeded) => wrapErrors("read", directory, fileSystem.list(directory, isNeeded)),
     makeDirectory: (directory) => wrapErrors("create", directory, fileSystem.makeDirectory(directory)),
     rename: (from, to) => wrapErrors("rename", from, fileSystem.rename(from, to)),
     remove: (path) => wrapErrors("remove", path, fileSystem.remove(path)),

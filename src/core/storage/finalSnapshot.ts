@@ -126,7 +126,7 @@ export function omitSyncs(fileSystem: FileSystem): FileSystem {
         close: () => file.close(),
       };
     },
-    list: (directory) => fileSystem.list(directory),
+    list: (directory, isNeeded) => fileSystem.list(directory, isNeeded),
     makeDirectory: (directory) => fileSystem.makeDirectory(directory),
     rename: (from, to) => fileSystem.rename(from, to),
     remove: (path) => fileSystem.remove(path),

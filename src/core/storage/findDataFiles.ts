@@ -7,7 +7,7 @@ import {
   shutdownRecordFileName,
   type SnapshotCompression,
 } from "./fileNames.ts";
-import type { DirectoryEntry, FileSystem } from "./fileSystem.ts";
+import type { DirectoryEntry, FileSystem, NameFilter } from "./fileSystem.ts";
 
 /** The version-2 directories for snapshots and logs. They are the same if dataLogDir is not set. */
 export interface StorageDirs {
@@ -147,14 +147,28 @@ async function listDataDir(fileSystem: FileSystem, directory: string): Promise<D
  * Lists a directory that was found or created at startup. Rejects if the directory has disappeared, because
  * treating it as empty would be unsafe.
  */
-export async function listExistingDir(fileSystem: FileSystem, directory: string): Promise<DirectoryEntry[]> {
-  const entries = await fileSystem.list(directory);
+export async function listExistingDir(
+  fileSystem: FileSystem,
+  directory: string,
+  isNeeded?: NameFilter,
+): Promise<DirectoryEntry[]> {
+  const entries = await fileSystem.list(directory, isNeeded);
   if (entries !== null) return entries;
   throw new ZabraError(
     `the data directory ${directory} existed at startup but is now missing`,
     "mount or restore the directory",
     { code: "LOST_FOLDER" },
   );
+}
+
+/** Returns whether a file is in the listing of a directory. Rejects like `listExistingDir`. */
+export async function isFileListed(
+  fileSystem: FileSystem,
+  directory: string,
+  name: string,
+): Promise<boolean> {
+  const entries = await listExistingDir(fileSystem, directory, (otherName) => otherName === name);
+  return entries.some((entry) => entry.name === name);
 }
 
 /**

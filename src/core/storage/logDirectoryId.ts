@@ -1,9 +1,20 @@
 import { ZabraError } from "../../util/zabraError.ts";
 import { readExistingTextFile, readTextFile, replaceTextFile } from "./atomicFile.ts";
 import { writeEpoch } from "./epochFiles.ts";
-import { directoryIdFileName, expectedDirectoryIdFileName, newestLogFileName } from "./fileNames.ts";
+import {
+  directoryIdFileName,
+  expectedDirectoryIdFileName,
+  newestLogFileName,
+  parseLogName,
+} from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
-import { findDataFiles, type StorageDirs, type StorageFiles } from "./findDataFiles.ts";
+import {
+  findDataFiles,
+  isFileListed,
+  listExistingDir,
+  type StorageDirs,
+  type StorageFiles,
+} from "./findDataFiles.ts";
 
 /** Recorded as the expected ID if the log directory went missing before it was assigned an ID. */
 const unknownId = "unknown";
@@ -142,7 +153,8 @@ export class LogDirectory {
     const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
     if ((await readTextFile(fileSystem, this.#dirs.logs, directoryIdFileName)) !== null) return;
     const record = this.#newestLog;
-    if (record !== null && (await this.#listLogs()).includes(record)) await this.#assignId(fileSystem, true);
+    if (record !== null && (await isFileListed(fileSystem, this.#dirs.logs, record)))
+      await this.#assignId(fileSystem, true);
   }
 
   /**
@@ -163,7 +175,7 @@ export class LogDirectory {
     await this.#expectId(fileSystem);
     this.#isComplete = true;
     const record = this.#newestLog;
-    const newestLog = (await this.#listLogs()).at(-1);
+    const newestLog = await this.#findNewestLog(fileSystem, parseLogName(record ?? "") ?? 0n);
     // A log that was created during the listing has already been recorded.
     if (this.#newestLog === record) this.#recordNewestLog(newestLog ?? "none");
   }
@@ -177,8 +189,14 @@ export class LogDirectory {
     );
   }
 
-  async #listLogs(): Promise<string[]> {
-    return (await findDataFiles(this.#disk, this.#dirs, false)).logs.map(({ name }) => name);
+  /** Inspects the logs before `expectedZxid` only if there is no later log, because an election waits. */
+  async #findNewestLog(fileSystem: FileSystem, expectedZxid: bigint): Promise<string | undefined> {
+    const getZxid = (name: string): bigint => parseLogName(name) ?? -1n;
+    const isCandidate = (name: string): boolean => getZxid(name) >= expectedZxid;
+    const entries = await listExistingDir(fileSystem, this.#dirs.logs, isCandidate);
+    const names = entries.map(({ name }) => name).filter(isCandidate);
+    if (names.length > 0) return names.reduce((a, b) => (getZxid(a) > getZxid(b) ? a : b));
+    return expectedZxid > 0n ? this.#findNewestLog(fileSystem, 0n) : undefined;
   }
 
   /**

@@ -18,12 +18,7 @@ export function planPurge(
   retainCount: number,
   isComplete: (name: string) => boolean,
 ): { readonly snapshots: string[]; readonly logs: string[] } {
-  const snapshots: DataFile[] = [];
-  for (const name of snapshotNames) {
-    const parsedName = parseSnapshotName(name);
-    if (parsedName !== null) snapshots.push({ name, zxid: parsedName.zxid });
-  }
-  snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
+  const snapshots = parseSnapshotNames(snapshotNames);
   const retained = snapshots.filter(({ name }) => isComplete(name)).slice(0, retainCount);
   const oldestSnapshot = retained.at(-1);
   if (oldestSnapshot === undefined) return { snapshots: [], logs: [] };
@@ -49,6 +44,16 @@ export function planPurge(
 interface DataFile {
   readonly name: string;
   readonly zxid: bigint;
+}
+
+/** Returns the snapshots among `names`, newest first. */
+function parseSnapshotNames(names: readonly string[]): DataFile[] {
+  const snapshots: DataFile[] = [];
+  for (const name of names) {
+    const parsedName = parseSnapshotName(name);
+    if (parsedName !== null) snapshots.push({ name, zxid: parsedName.zxid });
+  }
+  return snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
 }
 
 function parseLogNames(names: readonly string[]): DataFile[] {
@@ -82,12 +87,18 @@ export async function purgeDataDirs(
   isRetainable: (zxid: bigint) => boolean,
 ): Promise<readonly RemovedFile[]> {
   const fileSystem = wrapDiskErrors(disk, "FAILED_DISK");
-  const snapshotNames = (await listExistingDir(fileSystem, dirs.snapshots)).map(({ name }) => name);
-  const logNames = (await listExistingDir(fileSystem, dirs.logs)).map(({ name }) => name);
+  const snapshotEntries = await listExistingDir(
+    fileSystem,
+    dirs.snapshots,
+    (name) => parseSnapshotName(name) !== null,
+  );
+  const snapshotNames = snapshotEntries.map(({ name }) => name);
+  const logEntries = await listExistingDir(fileSystem, dirs.logs, (name) => parseLogName(name) !== null);
+  const logNames = logEntries.map(({ name }) => name);
   const completeSnapshotNames = new Set<string>();
-  for (const name of snapshotNames) {
-    const parsedName = parseSnapshotName(name);
-    if (parsedName === null || !isRetainable(parsedName.zxid)) continue;
+  for (const { name, zxid } of parseSnapshotNames(snapshotNames)) {
+    if (completeSnapshotNames.size === retainCount) break;
+    if (!isRetainable(zxid)) continue;
     const file = await openIfExists(fileSystem, `${dirs.snapshots}/${name}`);
     if (file === null) continue;
     try {

@@ -1,5 +1,14 @@
-import { close, fdatasync, fdatasyncSync, fstat, ftruncate, read, write } from "node:fs";
-import { mkdir, readdir, stat } from "node:fs/promises";
+import {
+  close,
+  fdatasync,
+  fdatasyncSync,
+  fstat,
+  ftruncate,
+  read,
+  stat as statWithCallback,
+  write,
+} from "node:fs";
+import { mkdir, readdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { isDataFile, parseLogName } from "../../core/storage/fileNames.ts";
@@ -8,6 +17,7 @@ import {
   type DirectoryEntry,
   type FileHandle,
   type FileSystem,
+  type NameFilter,
 } from "../../core/storage/fileSystem.ts";
 import { fsyncDirectory, writeFully, type WarningHandler } from "../../node/durableWrites.ts";
 import { monotonicMs } from "../../node/realTime.ts";
@@ -20,7 +30,12 @@ export interface DirectoryOps {
   stat(path: string): Promise<{ isFile(): boolean; readonly size: number }>;
 }
 
+/** Uses less CPU time than the function in `node:fs/promises`. */
+const stat = promisify(statWithCallback);
 const nodeDirectoryOps: DirectoryOps = { readdir, stat };
+
+/** Limits how many `stat` calls a log write can queue behind in the thread pool. */
+const maxConcurrentStats = 64;
 
 /**
  * Returns the files in a directory with their sizes; see `FileSystem.list`. Skips a data file that a
@@ -30,15 +45,19 @@ const nodeDirectoryOps: DirectoryOps = { readdir, stat };
 export async function listDirectory(
   directory: string,
   ops: DirectoryOps = nodeDirectoryOps,
+  isNeeded: NameFilter = () => true,
 ): Promise<DirectoryEntry[] | null> {
-  const names = await readEntryNames(directory, ops);
-  if (names === null) return null;
+  const names = (await readEntryNames(directory, ops))?.filter(isNeeded);
+  if (names === undefined) return null;
   const entries: DirectoryEntry[] = [];
   const missingNames: string[] = [];
-  for (const name of names) {
-    const entry = await statEntry(directory, name, ops);
-    if (entry === "missing") missingNames.push(name);
-    else if (entry !== null) entries.push(entry);
+  for (let start = 0; start < names.length; start += maxConcurrentStats) {
+    const batch = names.slice(start, start + maxConcurrentStats);
+    const results = await Promise.all(batch.map((name) => statEntry(directory, name, ops)));
+    for (const [index, entry] of results.entries()) {
+      if (entry === "missing") missingNames.push(batch[index]);
+      else if (entry !== null) entries.push(entry);
+    }
   }
   if (missingNames.length === 0) return entries;
   const currentNames = new Set(await ops.readdir(directory));
@@ -119,7 +138,7 @@ export function createFileSystem(canBlock: (() => boolean) | null, warn?: Warnin
         );
       return new NodeFileHandle(await open(path, mode, onRetry), isLog ? canBlock : null);
     },
-    list: (directory) => listDirectory(directory),
+    list: (directory, isNeeded) => listDirectory(directory, nodeDirectoryOps, isNeeded),
     makeDirectory: (directory) => ensureDirectory(resolve(directory), warn),
     rename,
     remove: removeFile,

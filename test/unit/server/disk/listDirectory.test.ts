@@ -1,9 +1,14 @@
-import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdtempSync, renameSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { expect } from "chai";
-import { listDirectory, type DirectoryOps } from "../../../../src/server/disk/nodeFileSystem.ts";
+import { LogDirectory } from "../../../../src/core/storage/logDirectoryId.ts";
+import {
+  listDirectory,
+  nodeFileSystem,
+  type DirectoryOps,
+} from "../../../../src/server/disk/nodeFileSystem.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 import { createDiskError } from "../../../simulation/simulatedDisk.ts";
 
@@ -39,6 +44,41 @@ describe("listDirectory", () => {
       },
     };
   }
+
+  it("inspects many files concurrently", async () => {
+    const names = Array.from({ length: 1000 }, (_, index) => `log.${index}`);
+    let [pendingCount, roundTripCount] = [0, 0];
+    const entries = await listDirectory(dir, {
+      readdir: async () => names,
+      stat: async () => {
+        if (pendingCount++ === 0) roundTripCount++;
+        await Promise.resolve();
+        pendingCount--;
+        return { isFile: () => true, size: 1 };
+      },
+    });
+    expect(entries?.map(({ name }) => name)).to.deep.equal(names);
+    expect(roundTripCount).to.be.within(2, 20);
+  });
+
+  it("inspects no old log when a member completes an election", async () => {
+    const dirs = { snapshots: join(dir, "snapshots"), logs: dir };
+    rmSync(join(dir, "snapshot.0"));
+    writeFileSync(join(dir, "log.2"), "123");
+    let ops = createFailingOps("EIO", 0);
+    const logDirectory = new LogDirectory(
+      { ...nodeFileSystem, list: (directory, isNeeded) => listDirectory(directory, ops, isNeeded) },
+      dirs,
+      Math.random,
+    );
+    await logDirectory.findFiles(true);
+    logDirectory.onLogCreated("log.2");
+    ops = createFailingOps("EIO", Infinity);
+    writeFileSync(join(dir, "log.10"), "123");
+    await logDirectory.markComplete();
+    await logDirectory.drained;
+    expect(readFileSync(join(dirs.snapshots, "newestLog"), "utf8")).to.equal("log.10");
+  });
 
   for (const code of ["EIO", "ESTALE", "EACCES", "ENOMEM", "EMFILE"])
     it(`does not treat a log as missing if stat fails with ${code}`, async () => {
