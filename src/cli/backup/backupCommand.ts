@@ -15,7 +15,7 @@ import {
   observerStateFileName,
 } from "../storedData/observerStaleness.ts";
 import { formatCount, withProgress } from "../terminal/progress.ts";
-import { createStopSignal } from "../transfer/interruption.ts";
+import { awaitWithGracePeriod, createStopSignal } from "../transfer/interruption.ts";
 import { printBackups, type BackupResult } from "./catalog/listBackups.ts";
 import { applyRetention, deleteBackup, deleteHistory, type RetentionPolicy } from "./retentionAndDeletion.ts";
 import { takeBackup, type BackupOptions } from "./takeBackup.ts";
@@ -122,7 +122,14 @@ async function runBackupTask(
         "changes; to include all of them, pass the server's dataDir to --from. If no clients were " +
         `writing, note that ${charsetHint}`,
     );
-  await applyRetention(newBackup, { backupsDir: options.backupsDir, retention, isQuiet, printMessage });
+  const pruning = applyRetention(newBackup, {
+    backupsDir: options.backupsDir,
+    retention,
+    isQuiet,
+    printMessage,
+  });
+  if (!(await awaitWithGracePeriod(pruning, signal)))
+    printMessage("interrupted; the backup is complete, and the next run will remove the old backups");
 }
 
 /**

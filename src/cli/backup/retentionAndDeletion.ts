@@ -14,7 +14,7 @@ import {
   type BackupEntry,
   type RecordedBackup,
 } from "./catalog/backupJson.ts";
-import { groupHistories, hasData, walkClientZnodes, type BackupHistory } from "./catalog/histories.ts";
+import { groupHistories, hasData, visitClientZnodes, type BackupHistory } from "./catalog/histories.ts";
 import {
   detectClockError,
   isInFuture,
@@ -252,7 +252,7 @@ export async function deleteHistory(backupsDir: string, nameOrPath: string, isFo
 async function hashZnodes(dir: string): Promise<Set<string>> {
   const { tree } = (await loadBackup(dir)).state;
   const hashes = new Set<string>();
-  for (const [path, ref] of walkClientZnodes(tree))
+  await visitClientZnodes(tree, (path, ref) => {
     if (tree.getOwnerKind(ref) !== "normal")
       hashes.add(
         createHash("sha256")
@@ -260,6 +260,7 @@ async function hashZnodes(dir: string): Promise<Set<string>> {
           .update(tree.getData(ref) ?? "")
           .digest("base64"),
       );
+  });
   return hashes;
 }
 

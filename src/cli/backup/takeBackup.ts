@@ -1,10 +1,8 @@
-import { closeSync, constants, createReadStream, createWriteStream, existsSync, openSync } from "node:fs";
+import { closeSync, constants, existsSync, openSync } from "node:fs";
 import { chmod, copyFile, mkdir, mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { Readable } from "node:stream";
-import { pipeline } from "node:stream/promises";
-import { createGzip } from "node:zlib";
+import { withAbort } from "../../client/abort.ts";
 import { formatSnapshotName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
@@ -15,6 +13,7 @@ import { fsyncDirectory } from "../../node/durableWrites.ts";
 import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { lockDescriptor, openWithLock } from "../../server/disk/directoryLock.ts";
+import { createGzipDeflater } from "../../server/disk/gzip.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { rename } from "../../server/disk/platformFileOps.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
@@ -28,6 +27,7 @@ import {
   requestSnapshot,
   type AdminSnapshot,
 } from "../storedData/downloadSnapshot.ts";
+import { readFileChunks, writeFileChunks } from "../storedData/fileChunks.ts";
 import { findObserverDirectory } from "../storedData/observerStaleness.ts";
 import { listLogs, scanLog } from "../storedData/pointInTime.ts";
 import { maxRecordBytes, type StoredState } from "../storedData/snapshotLoader.ts";
@@ -122,20 +122,23 @@ async function writeBackup(
     unlock = await lockBackupsDir(backupsDir, signal);
     // Read the existing backups first, so that only one tree is in memory at a time. Ignore write errors,
     // because a missing backup.json can be rebuilt.
-    const previousCatalog = await readCatalog(await listBackups(backupsDir), (oldDir, record) =>
-      writeRecord(oldDir, record).catch(() => undefined),
+    const previousCatalog = await runInterruptibly(signal, async () =>
+      readCatalog(await listBackups(backupsDir), async (oldDir, record) => {
+        if (!signal.aborted) await writeRecord(oldDir, record).catch(() => undefined);
+      }),
     );
     const dataDir = join(dir, "version-2");
     await mkdir(dataDir);
     const { state, completeZxid } = isAdminUrl(options.source)
       ? await captureFromAdminServer(options, dataDir, signal)
       : await captureFromDataDir(options, dataDir, signal, onWarning);
-    signal.throwIfAborted();
     const sequenceNumber = 1 + ((await listBackups(backupsDir)).at(0)?.number ?? 0);
     const shouldRejectStale = options.hasRetention === true && !isAdminUrl(source);
-    const record = await createRecord(
-      { state, completeZxid, dataDir, number: sequenceNumber, name: basename(dir), shouldRejectStale },
-      previousCatalog.backups,
+    const record = await runInterruptibly(signal, () =>
+      createRecord(
+        { state, completeZxid, dataDir, number: sequenceNumber, name: basename(dir), shouldRejectStale },
+        previousCatalog.backups,
+      ),
     );
     await writeRecord(dir, record);
     await fsyncDirectory(dataDir);
@@ -148,6 +151,15 @@ async function writeBackup(
     unlock?.();
     stagingDir.release();
   }
+}
+
+/**
+ * Runs a long step, but rejects at once on a stop signal. The step continues until the process exits, so it
+ * must not write to the staging directory.
+ */
+function runInterruptibly<T>(signal: AbortSignal, step: () => Promise<T>): Promise<T> {
+  signal.throwIfAborted();
+  return withAbort(step(), signal);
 }
 
 /**
@@ -217,7 +229,7 @@ async function captureFromDataDir(
     logs: logs === undefined ? snapshotDir : await resolveDataDir(logs),
   };
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
-  const state = await loadCopy(dataDir, sourceDirs, onWarning);
+  const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));
   return { state, completeZxid: state.zxid };
 }
 
@@ -259,7 +271,9 @@ async function captureFromAdminServer(
     const snapshot = await requestSnapshot(source, connectionArgs, signal);
     const partialPath = join(dataDir, "part");
     const compression = await saveSnapshot(snapshot, partialPath, gzip, signal);
-    const state = await loadSnapshotFile(partialPath, `the snapshot from ${snapshot.address}`);
+    const state = await runInterruptibly(signal, () =>
+      loadSnapshotFile(partialPath, `the snapshot from ${snapshot.address}`),
+    );
     if (!state.isExact && attempt < maxSnapshotAttempts && monotonicMs() < deadlineMs) {
       await delay(snapshotRetryDelayMs, undefined, { signal });
       continue;
@@ -291,13 +305,14 @@ async function saveSnapshot(
       chunk = (await iterator.next()).value;
     }
   }
-  const output = createWriteStream(path);
-  const input = Readable.from(readChunks(), { objectMode: false });
-  await (shouldCompress
-    ? pipeline(input, createGzip(), output, { signal })
-    : pipeline(input, output, { signal }));
-  await syncFile(path);
+  await writeFileChunks(path, shouldCompress ? compress(readChunks()) : readChunks(), signal);
   return shouldCompress ? "gz" : compression;
+}
+
+async function* compress(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, undefined> {
+  const deflater = createGzipDeflater();
+  for await (const chunk of chunks) yield await deflater.push(chunk);
+  yield await deflater.end();
 }
 
 const stagingPrefix = ".unfinished-";
@@ -461,7 +476,7 @@ async function checkLogDirectory({ snapshots, logs }: StorageDirs): Promise<void
 }
 
 async function copyDataFiles(dirs: StorageDirs, targetDir: string, options: CopyOptions): Promise<void> {
-  const { gzip, signal, onWarning } = options;
+  const { gzip, signal } = options;
   // List the snapshots and logs before copying, so that the copied logs contain everything that the snapshots
   // need.
   const snapshots = ((await nodeFileSystem.list(dirs.snapshots)) ?? []).filter(
@@ -474,22 +489,30 @@ async function copyDataFiles(dirs: StorageDirs, targetDir: string, options: Copy
     const sourcePath = join(dirs.snapshots, name);
     const shouldCompress = gzip && /^snapshot\.[\da-f]+$/.test(name);
     const targetPath = join(targetDir, shouldCompress ? `${name}.gz` : name);
-    if (shouldCompress)
-      await pipeline(createReadStream(sourcePath), createGzip(), createWriteStream(targetPath), { signal });
-    else {
-      await copyFile(sourcePath, targetPath, constants.COPYFILE_FICLONE);
-      // Reset the permissions, which `copyFile` copies from the server's file.
-      await chmod(targetPath, 0o666 & ~process.umask());
-    }
-    await syncFile(targetPath);
+    if (!shouldCompress && (await tryCloneFile(sourcePath, targetPath))) continue;
+    const chunks = readFileChunks(sourcePath, "copying");
+    await writeFileChunks(targetPath, shouldCompress ? compress(chunks) : chunks, signal);
   }
   const logPaths = logs.map(({ path }) => path);
   const lastWrittenIndex = await findLastWrittenLog(nodeFileSystem, logPaths, maxRecordBytes);
   for (const [index, { name, path }] of logs.entries()) {
     signal.throwIfAborted();
     setProgress(`copying ${name}`);
-    await copyLog(path, join(targetDir, name), index >= lastWrittenIndex, onWarning);
+    await copyLog(path, join(targetDir, name), index >= lastWrittenIndex, options);
   }
+}
+
+/** Clones a file if the file system supports it. An ordinary `copyFile` cannot be interrupted. */
+async function tryCloneFile(sourcePath: string, targetPath: string): Promise<boolean> {
+  try {
+    await copyFile(sourcePath, targetPath, constants.COPYFILE_FICLONE_FORCE);
+  } catch {
+    return false;
+  }
+  // Reset the permissions, which `copyFile` copies from the server's file.
+  await chmod(targetPath, 0o666 & ~process.umask());
+  await syncFile(targetPath);
+  return true;
 }
 
 /**
@@ -500,9 +523,11 @@ async function copyLog(
   sourcePath: string,
   targetPath: string,
   isNewestLog: boolean,
-  onWarning: CopyOptions["onWarning"],
+  { signal, onWarning }: CopyOptions,
 ): Promise<void> {
-  const { validEndOffset, isCorrupt } = await findLogEnd(sourcePath, isNewestLog);
+  const { validEndOffset, isCorrupt } = await runInterruptibly(signal, () =>
+    findLogEnd(sourcePath, isNewestLog),
+  );
   if (isCorrupt) {
     const reason = `${sourcePath} is corrupt at offset ${validEndOffset}`;
     if (isNewestLog)
@@ -511,9 +536,8 @@ async function copyLog(
       });
     onWarning(`${reason}, so the backup cannot restore a point in time that needs the rest of this log`);
   } else if (validEndOffset === 0) return;
-  const end = isCorrupt ? Infinity : validEndOffset - 1;
-  await pipeline(createReadStream(sourcePath, { end }), createWriteStream(targetPath));
-  await syncFile(targetPath);
+  const chunks = readFileChunks(sourcePath, "copying", isCorrupt ? Infinity : validEndOffset);
+  await writeFileChunks(targetPath, chunks, signal);
 }
 
 /** Finds the end offset of the last complete transaction in a log, which is 0 if there is none. */

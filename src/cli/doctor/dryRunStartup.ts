@@ -6,12 +6,13 @@ import { recover } from "../../core/storage/startupRecovery.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
-import { toError } from "../../util/errorInspection.ts";
+import { monitorLoad } from "../../server/disk/loadMonitor.ts";
+import { getErrorCode, toError } from "../../util/errorInspection.ts";
 import { LargeMap } from "../../util/largeCollections.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { createReadOnlyFileSystem, noopWriteMethods } from "../storedData/dataDirLoader.ts";
 import { createTree } from "../storedData/snapshotLoader.ts";
-import { formatCount, setProgress } from "../terminal/progress.ts";
+import { setProgress } from "../terminal/progress.ts";
 import type { DataLocation } from "./dataLocation.ts";
 
 /**
@@ -121,9 +122,7 @@ export async function dryRunStartup(
     getReadLimitBytes(location.maxJuteLength),
     ({ details }) => (mismatchZxid = String(details?.["zxid"] ?? "")),
   );
-  loader.onTxn = () => {
-    if (loader.txnCount % 1000 === 0) setProgress(`${formatCount(loader.txnCount)} transactions replayed`);
-  };
+  monitorLoad(loader, setProgress);
   const warnings: DryRunWarning[] = [];
   const listener = {
     warn(message: string, details?: StartupWarning): void {
@@ -149,6 +148,8 @@ export async function dryRunStartup(
     ({ lastZxid, snapshotZxid } = recoveryResult);
     if (location.isMember) await loadEpochs(fs, location.dirs.snapshots, lastZxid);
   } catch (error) {
+    // The memory of this process says nothing about the data, so it must not lead to a repair.
+    if (getErrorCode(error) === "NO_MEMORY") throw error;
     startupError = toError(error);
   }
   return {

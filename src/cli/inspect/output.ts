@@ -1,11 +1,14 @@
+import { fstatSync } from "node:fs";
 import { opCodeName } from "../../../protocol/opcodes.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { formatPerms } from "../../core/auth/aclFormat.ts";
 import type { DecodedTxn, TxnOp } from "../../core/requests/writes/txnOp.ts";
 import type { ReadableFile } from "../../core/storage/fileSystem.ts";
+import { formatMegabytes } from "../../util/byteSizes.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
+import { setProgress, withProgress } from "../terminal/progress.ts";
 
 /**
  * Writes lines to a stream. Respects backpressure to limit memory use, and stops silently if the consumer
@@ -64,6 +67,7 @@ export class LineWriter {
       size: () => file.size(),
       read: async (target, length, position) => {
         await this.waitForDrain();
+        setProgress(`read ${formatMegabytes(position)}`);
         return file.read(target, length, position);
       },
     };
@@ -87,10 +91,12 @@ export async function printFiles(
   printFile: (file: string, output: LineWriter) => Promise<boolean>,
 ): Promise<number> {
   const output = new LineWriter(stream);
+  // Progress would mix with output that reaches a terminal, directly or through a pager.
+  const isQuiet = stream !== process.stdout || !fstatSync(process.stdout.fd).isFile();
   let exitCode = 0;
   for (const file of files) {
     if (output.isClosed) break;
-    if (!(await printFile(file, output))) exitCode = 1;
+    if (!(await withProgress(`reading ${file}`, () => printFile(file, output), isQuiet))) exitCode = 1;
   }
   await output.end();
   return exitCode;

@@ -9,7 +9,7 @@ import { readInt64 } from "../../core/tree/znode/statLayout.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { formatCount, setProgress } from "../terminal/progress.ts";
+import { setProgress } from "../terminal/progress.ts";
 import { maxRecordBytes, StateLoader, txnTimeOffset } from "./snapshotLoader.ts";
 
 /** The point in an ensemble's history to recover to, inclusive. */
@@ -214,7 +214,6 @@ export class PointInTimeLoader extends StateLoader {
   override applyTxn(bytes: Uint8Array, start: number, end: number): void {
     if (readRecordZxid(bytes, start, end) > this.#targetZxid) throw new TargetReachedError();
     super.applyTxn(bytes, start, end);
-    if (this.txnCount % 1000 === 0) setProgress(`replayed ${formatCount(this.txnCount)} transactions`);
   }
 }
 

@@ -8,8 +8,9 @@ import type { Tree } from "../../core/tree/tree.ts";
 import { readInt64, StatOffset } from "../../core/tree/znode/statLayout.ts";
 import { getLegacyCharsets } from "../../node/jvmCharsets.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
+import { monitorLoad } from "../../server/disk/loadMonitor.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { formatCount, setProgress } from "../terminal/progress.ts";
+import { setProgress } from "../terminal/progress.ts";
 
 /** The state of an ensemble at one point in time. */
 export interface StoredState {
@@ -67,6 +68,7 @@ export class StateLoader extends TreeLoader {
     super(tree, sessions, true, maxRecordBytes, () => undefined);
     this.tree = tree;
     this.#sessions = sessions;
+    monitorLoad(this, setProgress);
   }
 
   override reset(): void {
@@ -126,12 +128,8 @@ export async function loadSnapshot(
 ): Promise<StoredState> {
   const loader = new SnapshotLoader();
   loader.reset();
-  const readChunkWithProgress: ChunkSource = () => {
-    setProgress(`${name}: read ${formatCount(loader.tree.nodeCount)} znodes`);
-    return readChunk();
-  };
   try {
-    await readSnapshotStream(readChunkWithProgress, maxRecordBytes, loader, createGzipInflater, totalBytes);
+    await readSnapshotStream(readChunk, maxRecordBytes, loader, createGzipInflater, totalBytes);
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
     throw new ZabraError(`${name} is not a valid snapshot: ${error.message}`, "", {

@@ -1,8 +1,8 @@
-import { clearInterval, setInterval } from "../../node/realTime.ts";
+import { clearInterval, monotonicMs, setImmediate, setInterval } from "../../node/realTime.ts";
 
 const updateIntervalMs = 1000;
-/** Print only every nth update when lines cannot be overwritten, as in a cron job's log. */
-const nonTtyUpdateStride = 10;
+/** Time between lines that cannot be overwritten, as in a cron job's log. */
+const nonTtyIntervalMs = 10_000;
 
 /** The current progress message. It is global because a process has only one stderr. */
 let currentMessage = "";
@@ -21,13 +21,18 @@ export function setProgress(text: string): void {
  */
 export async function withProgress<T>(text: string, run: () => Promise<T>, isQuiet = false): Promise<T> {
   const { stderr } = process;
-  let displayedMessage = "";
-  let updateCount = 0;
+  let isDisplayed = false;
+  let nextLineMs = 0;
   const timer = setInterval(() => {
-    if (isQuiet || currentMessage === displayedMessage) return;
-    if (stderr.isTTY) stderr.write(`\r\x1b[K${currentMessage.slice(0, stderr.columns - 1)}`);
-    else if (updateCount++ % nonTtyUpdateStride === 0) stderr.write(`${currentMessage}\n`);
-    displayedMessage = currentMessage;
+    if (isQuiet || currentMessage === "") return;
+    if (stderr.isTTY) {
+      stderr.write(`\r\x1b[K${currentMessage.slice(0, stderr.columns - 1)}`);
+      isDisplayed = true;
+    } else if (monotonicMs() >= nextLineMs) {
+      // Repeat an unchanged message, which shows that the command is still running.
+      stderr.write(`${currentMessage}\n`);
+      nextLineMs = monotonicMs() + nonTtyIntervalMs - updateIntervalMs / 2;
+    }
   }, updateIntervalMs);
   timer.unref();
   currentMessage = text;
@@ -35,8 +40,14 @@ export async function withProgress<T>(text: string, run: () => Promise<T>, isQui
     return await run();
   } finally {
     clearInterval(timer);
-    if (stderr.isTTY && displayedMessage !== "") stderr.write("\r\x1b[K");
+    if (isDisplayed) stderr.write("\r\x1b[K");
   }
+}
+
+/** Updates the progress, and yields so that it can be printed and a stop signal can be handled. */
+export function yieldWithProgress(text: string): Promise<void> {
+  setProgress(text);
+  return new Promise((resolve) => setImmediate(resolve));
 }
 
 export function formatCount(count: number): string {

@@ -141,13 +141,20 @@ export async function reconcile(
   const { skipConfirmation, signal, print = (line) => void process.stderr.write(`${line}\n`) } = options;
   const { confirm = (declinedMessage) => promptForConfirmation(signal, declinedMessage) } = options;
   const desiredZnodes = { ...desiredState, tree: createZnodeSource(desiredState.tree) };
-  const readCurrentZnodes = (abortMessage: string): Promise<ZnodeSource> =>
-    options.readTree().then(createZnodeSource, (error: unknown) => {
+  const explainAbort = <T>(step: Promise<T>, abortMessage: string): Promise<T> =>
+    step.catch((error: unknown) => {
       throw signal.aborted ? new ZabraError(abortMessage, "", { code: "FAILED" }) : error;
     });
-  let currentZnodes = await readCurrentZnodes("interrupted; no changes were made");
+  const readCurrentZnodes = (abortMessage: string): Promise<ZnodeSource> =>
+    explainAbort(options.readTree(), abortMessage).then(createZnodeSource);
+  let currentZnodes = await readCurrentZnodes(unchangedMessage);
   const computeChanges = () => diffTrees(desiredZnodes, currentZnodes);
-  let summary = await ChangeSummary.from(computeChanges());
+  const summarize = (changes: Iterable<Change>, abortMessage: string): Promise<ChangeSummary> =>
+    explainAbort(
+      withProgress("comparing znodes", () => ChangeSummary.from(changes, signal)),
+      abortMessage,
+    );
+  let summary = await summarize(computeChanges(), unchangedMessage);
   for (const line of summary.formatLines()) print(line);
   if (summary.isEmpty) {
     print(summary.hasUnverifiableTypes ? formatZnodeTypeHint(desiredZnodes) : "nothing to change");
@@ -192,9 +199,10 @@ export async function reconcile(
       }
       confirmedChanges.add(summary);
       currentZnodes = await readCurrentZnodes(interruptedMessage);
-      summary = await ChangeSummary.from(computeChanges());
-      const unconfirmedChanges = await ChangeSummary.from(
+      summary = await summarize(computeChanges(), interruptedMessage);
+      const unconfirmedChanges = await summarize(
         confirmedChanges.filterUnconfirmed(summary.cachedChanges ?? computeChanges()),
+        interruptedMessage,
       );
       for (const line of unconfirmedChanges.formatLines()) print(`additional change: ${line}`);
       if (!skipConfirmation && !unconfirmedChanges.isEmpty && !(await confirm(interruptedMessage)))
@@ -222,6 +230,7 @@ function formatZnodeTypeHint({ shouldPrune }: DesiredState): string {
   );
 }
 
+const unchangedMessage = "interrupted; no changes were made";
 const resumeHint = "run the same command again to resume";
 const interruptedMessage = `stopped before completion; ${resumeHint}`;
 
@@ -297,13 +306,14 @@ export class ChangeSummary {
   largestSkip: { readonly path: string; readonly count: number } = { path: "", count: 0 };
 
   /** Counts all changes, yielding periodically to keep the session alive. */
-  static async from(changes: Iterable<Change>): Promise<ChangeSummary> {
+  static async from(changes: Iterable<Change>, signal?: AbortSignal): Promise<ChangeSummary> {
     const summary = new ChangeSummary();
     let lastYieldMs = monotonicMs();
     for (const change of changes)
       if (change.kind !== "pause") summary.#add(change);
       else if (monotonicMs() - lastYieldMs > yieldIntervalMs) {
         await new Promise((resolve) => setImmediate(resolve));
+        signal?.throwIfAborted();
         lastYieldMs = monotonicMs();
       }
     return summary;

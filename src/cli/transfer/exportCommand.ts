@@ -20,7 +20,7 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { defaultConnectString, toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";
 import { parseRecoveryTarget } from "../storedData/pointInTime.ts";
-import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
+import { formatCount, withProgress, yieldWithProgress } from "../terminal/progress.ts";
 import { nodeCodec } from "./byteCodec.ts";
 import {
   awaitReadOnlyStep,
@@ -120,7 +120,7 @@ async function writeExport(
   const skippedPaths: string[] = [];
   let skippedCount = 0;
   let writtenCount = 0;
-  function* generateChunks(): Generator<string, undefined> {
+  async function* generateChunks(): AsyncGenerator<string, undefined> {
     let chunk = "";
     const onSkipped = (ephemeralPath: string): void => {
       if (skippedCount++ < maxListedEphemerals) skippedPaths.push(escapeInvisible(ephemeralPath));
@@ -129,7 +129,8 @@ async function writeExport(
       chunk += `${line}\n`;
       writtenCount++;
       if (chunk.length < outputChunkLength) continue;
-      setProgress(`wrote ${formatCount(writtenCount)} znodes`);
+      // Writes to standard output are synchronous if it is a file.
+      await yieldWithProgress(`wrote ${formatCount(writtenCount)} znodes`);
       yield chunk;
       chunk = "";
     }

@@ -1,13 +1,13 @@
 import { onAbort, withAbort } from "../../client/abort.ts";
 import { ConnectionLossError } from "../../client/errors.ts";
 import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
-import { setTimeout } from "../../node/realTime.ts";
+import { delay, setTimeout } from "../../node/realTime.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { openConnection } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { stopSignals } from "../signals.ts";
 
-/** How long in-flight requests may take to finish after a stop signal, or when the session is closed. */
+/** How long work in progress may take to finish after a stop signal, or when the session is closed. */
 const gracePeriodMs = 2000;
 
 /**
@@ -41,6 +41,14 @@ export function createStopSignal(): AbortSignal {
   const controller = new AbortController();
   for (const signal of stopSignals) process.once(signal, () => controller.abort());
   return controller.signal;
+}
+
+/** Resolves with true when `step` completes, or with false if it still runs soon after a stop signal. */
+export function awaitWithGracePeriod(step: Promise<void>, signal: AbortSignal): Promise<boolean> {
+  const completion = step.then(() => true);
+  return withAbort(completion, signal).catch(() =>
+    Promise.race([completion, delay(gracePeriodMs, false, { ref: false })]),
+  );
 }
 
 /** Waits for a step that changes nothing, such as connecting, but rejects at once on a stop signal. */

@@ -201,7 +201,7 @@ export function getHealthReasons(inputs: HealthInputs): readonly HealthReason[] 
   ];
 }
 
-function describeLoadProgress({ nodes, expectedNodes, transactions }: LoadProgress): string {
+export function describeLoadProgress({ nodes, expectedNodes, transactions }: LoadProgress): string {
   if (transactions !== null)
     return `loading data: snapshot loaded, ${transactions} transactions replayed so far`;
   const percentText = expectedNodes > nodes ? ` (about ${Math.floor((nodes / expectedNodes) * 100)}%)` : "";

@@ -33,6 +33,7 @@ import { StartupTimer } from "../runtime/time/startupMetrics.ts";
 import type { Autopurge } from "./autopurge.ts";
 import type { LockHandle } from "./diskBackend.ts";
 import type { OpenLogs } from "./fsyncTiming.ts";
+import { monitorLoad } from "./loadMonitor.ts";
 import { SnapshotScheduler, type SnapshotSchedulerDeps } from "./snapshotScheduler.ts";
 
 /** The modules that a server needs to persist its data to disk. */
@@ -274,6 +275,8 @@ export function createTree(treeConfig: ServerConfig["tree"]): DataTree {
   return new DataTree({ ...treeConfig, legacyCharsets: getLegacyCharsets }, randomInt(2 ** 32));
 }
 
+const loadProgressIntervalMs = 5000;
+
 /**
  * Runs `loadStartupData` on a new tree, and records the startup metrics.
  * @param onStart Called with the loader before anything is read, so that the caller can report progress.
@@ -295,10 +298,13 @@ export async function loadData(
   const data = await loadStartupData(options, tree, storage, {
     onStart: (loader) => {
       onStart(loader);
+      monitorLoad(loader, (message) => report({ level: "info", message }), loadProgressIntervalMs);
       loader.onSnapshotLoaded = () => startupTimer.onSnapshotLoaded();
     },
     onDigestMismatch: report,
   });
+  // A member also uses the loader to sync with its leader.
+  data.loader.onProgress = null;
   const metrics = new ServerMetrics(Math.random);
   if (metricsConfig !== null) metrics.enableExport();
   if (data.recovery !== null) startupTimer.recordMetrics(metrics, data.recovery, data.loader.mismatchCount);

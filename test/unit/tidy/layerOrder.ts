@@ -61,6 +61,7 @@ export const layerOrder: readonly string[] = [
   "src/cli/config",
   "src/cli/serve",
   "src/cli/health",
+  "src/cli/terminal",
   "src/cli/inspect",
   "src/cli/bench",
   "src/cli/launch",
@@ -74,7 +75,6 @@ export const layerOrder: readonly string[] = [
 
   // Command-line tools.
   "src/cli/connection",
-  "src/cli/terminal",
   "src/cli/storedData",
   "src/cli/backup/catalog",
   "src/cli/transfer",

@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from "node:crypto";
-import { createReadStream, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { formatHex, parseHex } from "../../../../protocol/zxidAndHex.ts";
@@ -7,6 +7,7 @@ import { parseLogName, parseSnapshotName } from "../../../core/storage/fileNames
 import { rename } from "../../../server/disk/platformFileOps.ts";
 import { isError } from "../../../util/errorInspection.ts";
 import { findDataDir } from "../../storedData/dataDirLoader.ts";
+import { readFileChunks } from "../../storedData/fileChunks.ts";
 import type { StoredState } from "../../storedData/snapshotLoader.ts";
 import { syncFile } from "../../storedData/syncFile.ts";
 
@@ -100,7 +101,7 @@ export async function getTotalFileSize(directory: string): Promise<number> {
 export async function hashFiles(directory: string): Promise<string> {
   const hash = createHash("sha256");
   for (const path of await listDataFiles(directory))
-    for await (const chunk of createReadStream(path)) hash.update(chunk);
+    for await (const chunk of readFileChunks(path, "hashing")) hash.update(chunk);
   return hash.digest("hex");
 }
 

@@ -15,6 +15,7 @@ import { ZabraError } from "../../../util/zabraError.ts";
 import { getAncestorPaths, getChildPath } from "../../../util/znodePaths.ts";
 import { listLogs, scanLog } from "../../storedData/pointInTime.ts";
 import { maxRecordBytes, txnTimeOffset, type StoredState } from "../../storedData/snapshotLoader.ts";
+import { formatCount, yieldWithProgress } from "../../terminal/progress.ts";
 import {
   getTotalFileSize,
   hashFiles,
@@ -35,9 +36,10 @@ export type LineageEvidence = "lastWrite" | "shared" | "none";
 const maxTopLevelSamples = 180;
 const maxOldestSamples = 20;
 const maxRecentSamples = 100;
+const znodesPerYield = 10_000;
 
 /** Yields the znodes that clients have created, parents first. */
-export function* walkClientZnodes(tree: Tree): Generator<[path: string, ref: NodeRef], undefined> {
+function* walkClientZnodes(tree: Tree): Generator<[path: string, ref: NodeRef], undefined> {
   const pendingPaths = ["/"];
   for (let path = pendingPaths.pop(); path !== undefined; path = pendingPaths.pop()) {
     const nodeRef = tree.find(path);
@@ -45,6 +47,19 @@ export function* walkClientZnodes(tree: Tree): Generator<[path: string, ref: Nod
     if (!builtinPaths.has(path)) yield [path, nodeRef];
     if (tree.getChildCount(nodeRef) > 0)
       for (const child of getChildPaths(tree, path)) pendingPaths.push(child);
+  }
+}
+
+/** Visits the znodes that clients have created, without blocking the event loop for long. */
+export async function visitClientZnodes(
+  tree: Tree,
+  visit: (path: string, ref: NodeRef) => void,
+): Promise<void> {
+  let count = 0;
+  for (const [path, nodeRef] of walkClientZnodes(tree)) {
+    visit(path, nodeRef);
+    if (++count % znodesPerYield === 0)
+      await yieldWithProgress(`examined ${formatCount(count)} of ${formatCount(tree.nodeCount)} znodes`);
   }
 }
 
@@ -77,7 +92,7 @@ function getLastChangeZxid({ mzxid, pzxid }: Pick<ZnodeSample, "mzxid" | "pzxid"
   return mzxid > pzxid ? mzxid : pzxid;
 }
 
-export function computeFingerprint({ tree }: StoredState, zxid: bigint): Fingerprint {
+async function computeFingerprint({ tree }: StoredState, zxid: bigint): Promise<Fingerprint> {
   const topLevelPaths = getChildPaths(tree, "/").filter(
     (path) => path !== "/zookeeper" && tree.getOwnerKind(tree.find(path)) !== "normal",
   );
@@ -93,11 +108,11 @@ export function computeFingerprint({ tree }: StoredState, zxid: bigint): Fingerp
     recentChanges.sort((a, b) => Number(b.changeZxid - a.changeZxid));
     completeAfter = recentChanges.splice(maxRecentSamples).at(0)?.changeZxid ?? completeAfter;
   };
-  for (const [path, nodeRef] of walkClientZnodes(tree)) {
+  await visitClientZnodes(tree, (path, nodeRef) => {
     const changeZxid = getLastChangeZxid({ mzxid: tree.getMzxid(nodeRef), pzxid: tree.getPzxid(nodeRef) });
     if (changeZxid > completeAfter && recentChanges.push({ path, changeZxid }) > 2 * maxRecentSamples)
       trimRecentChanges();
-  }
+  });
   trimRecentChanges();
   for (const { path } of recentChanges) paths.add(path);
   return {
@@ -126,7 +141,7 @@ export async function findLineageEvidence(
   // the logs never reaches it.
   if (state.zxid < zxid && getCounter(zxid) !== 0) return "none";
   if (![root, ...samples].every((sample) => isConsistentWithSample(sample, zxid, tree))) return "none";
-  if (hasUnsampledChange(earlierFingerprint, tree)) return "none";
+  if (await hasUnsampledChange(earlierFingerprint, tree)) return "none";
   const survivingSamples = samples.filter(
     ({ path, czxid }) => tree.find(path) !== noNode && readSample(tree, path).czxid === czxid,
   );
@@ -188,14 +203,18 @@ function countDeletedChildren({ path, pzxid, childrenCreated }: ZnodeSample, tre
  * Returns whether a znode that is not in the fingerprint changed between `completeAfter` and `zxid`. The
  * fingerprint lists every change in that range, so such a znode implies a different history.
  */
-function hasUnsampledChange({ marks: samples, completeAfter, zxid }: Fingerprint, tree: Tree): boolean {
+async function hasUnsampledChange(
+  { marks: samples, completeAfter, zxid }: Fingerprint,
+  tree: Tree,
+): Promise<boolean> {
   const sampledPaths = new Set(samples.map(({ path }) => path));
   const isInRange = (changeZxid: bigint): boolean => changeZxid > completeAfter && changeZxid <= zxid;
-  for (const [path, nodeRef] of walkClientZnodes(tree)) {
+  let isFound = false;
+  await visitClientZnodes(tree, (path, nodeRef) => {
     const czxid = tree.getStatBlock(nodeRef).getLong(tree.getStatOffset(nodeRef) + StatOffset.czxid);
-    if ((isInRange(czxid) || isInRange(tree.getMzxid(nodeRef))) && !sampledPaths.has(path)) return true;
-  }
-  return false;
+    if ((isInRange(czxid) || isInRange(tree.getMzxid(nodeRef))) && !sampledPaths.has(path)) isFound = true;
+  });
+  return isFound;
 }
 
 /** Returns the timestamp of a transaction, or null if the logs do not contain it. */
@@ -276,7 +295,7 @@ export async function createRecord(
   { state, completeZxid, dataDir, number: sequenceNumber, name, shouldRejectStale = false }: LoadedBackup,
   olderBackups: readonly RecordedBackup[],
 ): Promise<BackupRecord> {
-  const fingerprint = computeFingerprint(state, completeZxid);
+  const fingerprint = await computeFingerprint(state, completeZxid);
   const isEmpty = isEmptyTree(state.tree);
   // For a snapshot without a digest, only the zxid of the newest znode is known.
   const currentState = { ...state, zxid: completeZxid > state.zxid ? completeZxid : state.zxid };

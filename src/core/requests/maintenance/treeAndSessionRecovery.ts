@@ -14,6 +14,9 @@ import { applyTxn } from "../writes/applyTxn.ts";
 import { readTxn } from "../writes/txnOp.ts";
 import { toMismatchLogMessage } from "./digestVerification.ts";
 
+/** Amount of replayed data between calls to `onProgress`. */
+const progressIntervalBytes = 1024 * 1024;
+
 /** Thrown when a snapshot's nodes are inconsistent. Recovery then tries the next older snapshot. */
 class SnapshotContentError extends SnapshotError {
   constructor(message: string) {
@@ -68,6 +71,9 @@ export class TreeLoader implements SnapshotSink, TxnSink {
    */
   #hasNonAsciiPaths = false;
   #expectedNodeCount = 0;
+  #unreportedBytes = 0;
+  /** Called after each chunk of a snapshot or of the logs. Throwing aborts the load. */
+  onProgress: (() => void) | null = null;
   /** Called when the snapshot is loaded, or when there is none. The logs are replayed next. */
   onSnapshotLoaded: (() => void) | null = null;
   /** Called for each transaction. `bytes` is only valid for the duration of the call. */
@@ -132,6 +138,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     this.#expectedNodeCount = nodeCount;
     // Reserve 50% extra capacity for nodes that log replay may create. An unused entry takes four bytes.
     this.#tree.reserve(Math.floor(nodeCount * 1.5));
+    this.onProgress?.();
   }
 
   setDigest(zxid: bigint, version: number, digest: bigint | null): void {
@@ -175,6 +182,10 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     this.onTxn?.(header.zxid, bytes, start, end);
     if (header.zxid > this.lastZxid) this.lastZxid = header.zxid;
     this.#checkDigest(header.zxid, digest, header.type === OpCode.error);
+    this.#unreportedBytes += end - start;
+    if (this.#unreportedBytes < progressIntervalBytes) return;
+    this.#unreportedBytes = 0;
+    this.onProgress?.();
   }
 
   onPossibleGap(): void {
