@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the checks that take too long for .ci/run. Arguments select the check groups to run:
 #   fuzz kill folders older disk suites simulate matrix ensemble three apache310 recipes mutants difference
-#   packages engines kubernetes observe console platforms certificates availability
+#   packages engines kubernetes observe console platforms certificates availability heavy
 # SHARE scales each loop's duration, frame count and seed count, as a percentage (default: 100). The differential
 # fuzzer runs for DIFF_MINUTES (default: 60) on each of DIFF_SEEDS (default: three fixed seeds and a random one).
 # A full run takes all night.
@@ -159,6 +159,7 @@ if is_selected availability; then
   run_check npm run --silent compat:availability
   run_check npm run --silent compat:silent-leader -- --seconds "$(scale 600)"
 fi
+is_selected heavy && run_check npx tsx compat/faults/data-directories/largeTree.ts
 read -r passed failed < <(awk '{ p += $1; f += $2 } END { print p + 0, f + 0 }' "$counts")
 rm "$counts"
 rmdir --ignore-fail-on-non-empty "$logs"
