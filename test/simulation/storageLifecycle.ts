@@ -2,6 +2,7 @@ import { DiskStorage, type StorageOptions } from "../../src/core/storage/diskSto
 import { loadEpochs, writeEpoch } from "../../src/core/storage/epochFiles.ts";
 import { createGzipDeflater, createGzipInflater } from "../../src/server/disk/gzip.ts";
 import { defaultStorageOptions } from "../harness/defaultOptions.ts";
+import { readDiff } from "../harness/readDiff.ts";
 import type { SimulatedDisk } from "./simulatedDisk.ts";
 import { createTxnBody, keyCount, ModelSnapshotSource, StorageModel } from "./storageModel.ts";
 
@@ -144,7 +145,7 @@ export class StorageLifecycle {
     // Ignore errors from both calls, as the server does: it retries a failed purge later, and falls back to a
     // snapshot sync if it cannot read the log for a learner.
     await this.#storage.purge(3).catch(() => []);
-    await this.#storage.readHistory(this.#lastZxid - 4n, this.#lastZxid, 100, 1 << 20).catch(() => null);
+    await readDiff(this.#storage, this.#lastZxid - 4n, this.#lastZxid, 100).catch(() => null);
   }
 
   #append(): void {

@@ -4,8 +4,7 @@ import { assert } from "../../util/assert.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { stageFile } from "./atomicFile.ts";
-import { readHistory } from "./catchUpReader.ts";
-import type { CommittedProposal } from "./committedLog.ts";
+import { CatchUpReader } from "./catchUpReader.ts";
 import { SnapshotCanceledError } from "./errors.ts";
 import { formatSnapshotName, parseLogName } from "./fileNames.ts";
 import { datasync, writeAt, type FileSystem } from "./fileSystem.ts";
@@ -139,9 +138,9 @@ export interface ServerStorage extends TxnLog {
   deleteLogs(zxid: bigint): Promise<void>;
   /**
    * Retains the newest `retainCount` snapshots and the logs they need. Returns the names of the deleted
-   * files.
+   * files. Unless `isUrgent` is set, also retains the files that a syncing learner may need.
    */
-  purge(retainCount: number): Promise<string[]>;
+  purge(retainCount: number, isUrgent?: boolean): Promise<string[]>;
   /**
    * Returns the disk usage in bytes, including preallocated space as in ZooKeeper. With separate directories,
    * `logs` and `snapshots` are the directory sizes. With a shared directory, `snapshots` covers every file
@@ -163,6 +162,7 @@ export class DiskStorage implements ServerStorage {
   readonly #options: StorageOptions;
   readonly #deps: StorageDeps;
   readonly #listener: StorageListener;
+  readonly #catchUpReaders = new Set<CatchUpReader>();
   #logWriter: LogWriter;
   readonly #snapshotTrigger: SnapshotTrigger;
   #pendingSnapshot: Promise<void> | null = null;
@@ -257,23 +257,12 @@ export class DiskStorage implements ServerStorage {
     return isTruncated;
   }
 
-  /** Reads transactions from the logs; see `readHistory`. */
-  async readHistory(
-    zxid: bigint,
-    untilZxid: bigint,
-    snapshotSizeFactor: number,
-    maxBytes: number,
-  ): Promise<readonly CommittedProposal[] | null> {
-    const { dirs, maxJuteLength } = this.#options;
-    return readHistory(
-      this.#deps.fileSystem,
-      dirs,
-      maxJuteLength,
-      snapshotSizeFactor,
-      zxid,
-      untilZxid,
-      maxBytes,
-    );
+  /** Opens a reader for the transactions after `afterZxid`. See `purge`. */
+  openCatchUpReader(afterZxid: bigint): CatchUpReader {
+    const onClose = (): void => void this.#catchUpReaders.delete(reader);
+    const reader = new CatchUpReader(this.#deps.fileSystem, this.#options, afterZxid, onClose);
+    this.#catchUpReaders.add(reader);
+    return reader;
   }
 
   /**
@@ -478,13 +467,15 @@ export class DiskStorage implements ServerStorage {
     else await this.refreshSizes().catch(() => undefined);
   }
 
-  async purge(retainCount: number): Promise<string[]> {
+  async purge(retainCount: number, isUrgent = false): Promise<string[]> {
     // Do not purge after a failed recovery, because the older files may hold the only usable state.
     if (!this.#isDataIntact) return [];
     // Snapshots newer than the loaded snapshot do not count toward `retainCount`, because they either failed
     // to load or are still being written.
     const loadedZxid = this.#snapshotZxid;
-    const isRetainable = (zxid: bigint): boolean => loadedZxid === null || zxid <= loadedZxid;
+    const readers = isUrgent ? [] : Array.from(this.#catchUpReaders);
+    const isRetainable = (zxid: bigint): boolean =>
+      (loadedZxid === null || zxid <= loadedZxid) && readers.every(({ neededZxid }) => zxid <= neededZxid);
     const removedFiles = await purgeDataDirs(
       this.#deps.fileSystem,
       this.#options.dirs,

@@ -185,7 +185,8 @@ export class ObserverMaster {
    * Called when the follower has applied the next transaction. `designatedLeader` is the leader of the new
    * configuration, or null if the transaction is not a reconfig.
    */
-  onCommitted({ zxid, data }: ProposedTxn, designatedLeader: bigint | null): void {
+  onCommitted(txn: ProposedTxn, designatedLeader: bigint | null): void {
+    const { zxid, data } = txn;
     if (zxid <= this.#lastForwardedZxid && this.#lastForwardedZxid !== 0n)
       assert(
         false,
@@ -197,7 +198,8 @@ export class ObserverMaster {
     const payload = isReconfig ? InformAndActivate.encode({ designatedLeader, txn: data }) : data;
     const type = isReconfig ? PacketType.INFORMANDACTIVATE : PacketType.INFORM;
     for (const learner of this.learners)
-      if (learner.isForwarding) this.learners.send(learner, type, zxid, payload);
+      if (learner.backlog !== null) learner.backlog.add(txn, designatedLeader);
+      else if (learner.isForwarding) this.learners.send(learner, type, zxid, payload);
   }
 
   /**
@@ -279,11 +281,9 @@ export class ObserverMaster {
     const { type, zxid, data } = packet;
     switch (type) {
       case PacketType.ACK:
-        // Observers receive no proposals, so the only valid ACK is their repeated ACK of NEWLEADER, which is
-        // ignored.
-        if (getCounter(zxid) !== 0)
-          this.learners.disconnect(learner, "unexpected proposal ACK from an observer");
-        return;
+        // Observers receive no proposals, so the only valid ACK is their repeated ACK of NEWLEADER.
+        if (getCounter(zxid) === 0) return this.learners.handleUpToDateAck(learner);
+        return this.learners.disconnect(learner, "unexpected proposal ACK from an observer");
       case PacketType.PING:
         for (const { sessionId, timeout } of TouchTable.decode(data ?? emptyBytes))
           this.#follower.touch(sessionId, timeout);

@@ -1,11 +1,13 @@
 import type { PeerLogCode } from "../logMessage.ts";
 import type { LeaderRole, LearnerRole } from "../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../requests/zooKeeperServer.ts";
-import type { HistoryCallback } from "../storage/catchUpReader.ts";
 import type { EpochKind } from "../storage/epochFiles.ts";
 import type { LearnerHandler } from "./leader/learnerHandler.ts";
 import type { DigestRecovery } from "./learner/digestMismatch.ts";
 import type { QuorumConfig } from "./quorum/quorumConfig.ts";
+
+/** Interval at which both sides log the progress of a long sync. */
+export const syncProgressIntervalMs = 10_000;
 
 /** A transaction from the leader in its log format: header, record, and digest. */
 export interface ProposedTxn {
@@ -71,6 +73,8 @@ export interface SyncHistory {
    * not written to disk yet.
    */
   receiveSnapshot(zxid: bigint, done: () => void): void;
+  /** Applies committed transactions to the received snapshot, in memory only. More must follow. */
+  applyToSnapshot(committedTxns: readonly ProposedTxn[]): void;
   /**
    * Applies the transactions committed during the snapshot transfer, which makes the tree consistent. Then
    * saves a snapshot at `zxid`, the zxid of the last of those transactions, and deletes all later log entries
@@ -94,14 +98,24 @@ export interface LearnerHistory extends SyncHistory {
   readonly digestRecovery: DigestRecovery;
 }
 
+/** Reads the on-disk logs for one learner, one call at a time. See `CatchUpReader`. */
+export interface HistoryReader {
+  /** @param isAnySize Whether to accept a DIFF that is larger than snapshotSizeFactor allows. */
+  canServeDiff(
+    afterZxid: bigint,
+    untilZxid: bigint,
+    isAnySize: boolean,
+    done: (canServe: boolean) => void,
+  ): void;
+  read(afterZxid: bigint, untilZxid: bigint, done: (result: readonly ProposedTxn[] | Error) => void): void;
+  /** May be called while a call is pending, whose result must then be ignored. */
+  close(): void;
+}
+
 /** Gives a leader or observer master access to the logs and snapshots from which it syncs learners. */
 export interface SyncSourceHistory {
-  /**
-   * Reads transactions from the on-disk logs, starting with the last transaction at or before `zxid` and
-   * ending at `untilZxid`. The result is null if the logs do not reach back that far, the logs are too large,
-   * or the transactions exceed `maxBytes`.
-   */
-  readHistory(zxid: bigint, untilZxid: bigint, maxBytes: number, done: HistoryCallback): void;
+  /** Until the reader is closed, periodic purges retain the transactions after `afterZxid`. */
+  openReader(afterZxid: bigint): HistoryReader;
   /**
    * Flushes `learner.out`, then sends `chunks`. If `chunks` is null, sends a snapshot of the current state
    * followed by its signature. Each chunk is generated only after the connection has accepted the previous
@@ -111,7 +125,7 @@ export interface SyncSourceHistory {
   stream(
     learner: LearnerHandler,
     chunks: Iterable<Uint8Array> | null,
-    onChunkSent: () => void,
+    onChunkSent: (bytes: number) => void,
     done: () => void,
   ): void;
 }

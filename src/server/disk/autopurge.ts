@@ -46,7 +46,7 @@ export class Autopurge {
    * stopped because its volume was full can restart. Never rejects.
    */
   async purgeNow(): Promise<void> {
-    if (this.#isEnabled) await this.#purge();
+    if (this.#isEnabled) await this.#purge(true);
   }
 
   /** Starts periodic purging. */
@@ -59,7 +59,7 @@ export class Autopurge {
   }
 
   async #purgeAndReschedule(): Promise<void> {
-    const hasSucceeded = await this.#purge();
+    const hasSucceeded = await this.#purge(false);
     if (this.#isStopped) return;
     if (hasSucceeded) this.start();
     else this.#schedule(retryDelayMs);
@@ -71,9 +71,9 @@ export class Autopurge {
   }
 
   /** Deletes old snapshots and logs. Resolves to true on success, or logs the error and resolves to false. */
-  async #purge(): Promise<boolean> {
+  async #purge(isUrgent: boolean): Promise<boolean> {
     try {
-      const removedFiles = await this.#storage.purge(this.#config.autopurgeSnapRetainCount);
+      const removedFiles = await this.#storage.purge(this.#config.autopurgeSnapRetainCount, isUrgent);
       if (removedFiles.length > 0)
         this.#log.info({ removed: removedFiles.length }, "purged old snapshots and logs");
       return true;

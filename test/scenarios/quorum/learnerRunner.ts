@@ -124,6 +124,9 @@ export class LearnerRunner {
         },
         receiveSnapshot: (zxid, done) =>
           this.#startDiskOperation(`memory: load the leader's snapshot ${formatZxid(zxid)}`, done),
+        applyToSnapshot: () => {
+          throw new Error("no scenario is large enough to fill the sync buffer");
+        },
         saveSnapshot: (zxid, committedTxns, done) => {
           this.#lastZxid = zxid;
           this.#startDiskOperation(

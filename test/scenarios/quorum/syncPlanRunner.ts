@@ -9,7 +9,7 @@ import { formatZxid, parseZxid } from "./learnerRunner.ts";
  */
 export class SyncPlanRunner {
   #committedLog = new CommittedLog();
-  #diskZxids: bigint[] | null = null;
+  #diskZxids: bigint[] = [];
   #lastZxid = 0n;
 
   run([verb, ...args]: string[]): string[] {
@@ -32,18 +32,17 @@ export class SyncPlanRunner {
 
   #describePlan(peerZxid: bigint, forceSnapshot: boolean): string {
     const diskZxids = this.#diskZxids;
-    const { kind, zxid, proposals } = planSync(peerZxid, {
+    const { kind, zxid, startZxid, loggedZxid, proposals } = planSync(peerZxid, {
       lastProcessedZxid: this.#lastZxid,
       committedLog: this.#committedLog,
       forceSnapshot,
-      readFromDisk: (fromZxid) => {
-        if (diskZxids === null || !diskZxids.some((entry) => entry <= fromZxid)) return null;
-        const start = diskZxids.findLastIndex((entry) => entry <= fromZxid);
-        return diskZxids.slice(start).map((entry) => ({ zxid: entry, data: new Uint8Array(0) }));
-      },
+      checkedZxid: diskZxids.includes(peerZxid) ? this.#committedLog.minZxid : null,
     });
-    const suffix =
-      proposals.length === 0 ? "" : ` with ${proposals.map((entry) => formatZxid(entry.zxid)).join(" ")}`;
+    const zxids = [
+      ...diskZxids.filter((entry) => entry > startZxid && entry <= loggedZxid),
+      ...proposals.map((entry) => entry.zxid),
+    ];
+    const suffix = zxids.length === 0 ? "" : ` with ${zxids.map(formatZxid).join(" ")}`;
     return `${kind} ${formatZxid(zxid)}${suffix}`;
   }
 }

@@ -29,6 +29,7 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
   },
   "requests/writes/outstandingChanges.ts": { minBuckets: [2] },
   "requests/watches/watchManager.ts": { maxRemovalBatch: [1] },
+  "storage/catchUpReader.ts": { maxReadBytes: [100, 1000], maxCheckedBytes: [500] },
   "storage/committedLog.ts": { minCommitLogCount: [1, 8] },
   "storage/logWriter.ts": {
     maxBlockTransactions: [1, 3],
@@ -49,9 +50,12 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
     maxUnsyncedBytes: [1024],
   },
   "zab/learner/learner.ts": { maxDialAttempts: [2] },
-  "zab/learner/syncWithLeader.ts": { maxQueuedBytes: [512] },
+  "zab/learner/syncWithLeader.ts": { maxQueuedBytes: [512], maxCommittedBytes: [1, 1000] },
   "zab/observerMaster.ts": { maxPendingRevalidations: [1], minPruneThreshold: [1] },
-  "zab/leader/learnerSyncer.ts": { diffChunkBytes: [200], historyBudgetBytes: [2000] },
+  "zab/leader/learnerBacklog.ts": { diffChunkBytes: [200], maxCachedBytes: [300, 1000] },
+  "zab/leader/learnerSyncer.ts": { maxBacklogGrowthBytes: [20_000], maxInterruptedSyncs: [1] },
+  "zab/peer/peerDisk.ts": { maxBurstBytes: [200] },
+  "zab/roleInterfaces.ts": { syncProgressIntervalMs: [20] },
   "zab/peer/readOnlyMode.ts": { minGracePeriodMs: [100] },
   "zab/peer/learnerManager.ts": { failuresBeforeBackoff: [1] },
 };

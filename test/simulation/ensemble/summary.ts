@@ -11,6 +11,8 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "snapshots checked": 0.9,
   "snapshots with concurrent writes": 0.5,
   "final snapshots": 0.01,
+  "DIFF batches from the log": 0.02,
+  "backlog batches from the log": 0.02,
   "logs purged": 0.08,
   "truncations with a later log": 0.02,
   "sessions closed with ephemeral znodes": 0.5,

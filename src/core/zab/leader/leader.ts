@@ -382,11 +382,12 @@ export class Leader {
       // A new leader commits the configuration that it inherited before it sends UPTODATE. DIFFERS: an
       // established ZooKeeper leader also sends its last seen configuration, which may never be committed.
       getNewLeaderConfig: () => (this.#server === null ? this.#reconfig.lastSeen : this.#reconfig.committed),
-      onNewLeaderSent: (learner) => this.#broadcast.onNewLeaderSent(learner),
-      onForwardingStart: (learner, reachedZxid) => {
+      onSyncStart: (learner, committedZxid) => {
         if (learner.isParticipant) this.#setOracleNeeded(false);
-        this.#broadcast.startForwarding(learner, reachedZxid);
+        this.#broadcast.onSyncStart(learner, committedZxid);
       },
+      onCaughtUp: (learner) => this.#broadcast.sendOutstandingProposals(learner, false),
+      onNewLeaderSent: (learner) => this.#broadcast.sendOutstandingProposals(learner, true),
       onSyncProgress: ({ sid }) => {
         if (this.#reconfig.isVoter(sid)) this.#epochAgreement.onSyncProgress(this.#nowMs());
       },

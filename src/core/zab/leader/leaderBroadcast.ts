@@ -4,7 +4,7 @@ import { assert } from "../../../util/assert.ts";
 import type { ServerCounters } from "../../metrics/serverMetrics.ts";
 import { BufferStats } from "../../metrics/serverStats.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
-import type { CommittedLog } from "../../storage/committedLog.ts";
+import type { CommittedLog, CommittedProposal } from "../../storage/committedLog.ts";
 import type { LearnerConnections, LearnerMasterOptions } from "./learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "./learnerHandler.ts";
 import type { ReconfigCoordinator } from "./reconfigCoordinator.ts";
@@ -78,48 +78,35 @@ export class LeaderBroadcast {
     this.proposalStats.add(data.length);
     this.#counters?.proposalCount.add(1);
     for (const learner of this.#learners)
-      if (learner.isForwarding && learner.isParticipant) this.#sendProposal(learner, zxid, data, nowMs);
+      if (learner.isForwarding && learner.isParticipant && learner.backlog === null)
+        this.#sendProposal(learner, zxid, data, nowMs);
   }
 
   /**
-   * Starts forwarding proposals to the learner, beginning with the outstanding proposals. A TRUNC or SNAP
-   * discards any outstanding proposals that the learner had already logged, so only its new ACKs count.
-   * DIFFERS: ZooKeeper also counts the learner's earlier ACKs.
+   * A TRUNC or SNAP discards any outstanding proposals that the learner had already logged, so only its new
+   * ACKs count. DIFFERS: ZooKeeper also counts the learner's earlier ACKs.
    */
-  startForwarding(learner: LearnerHandler, syncedZxid: bigint): void {
-    const server = this.#getServer();
-    if (server === null || !learner.isParticipant) return;
-    server.writePath.onTruncate(learner.sid, syncedZxid);
-    this.#sendOutstandingProposals(learner, syncedZxid);
-  }
-
-  /** Sends the proposals that were held back until NEWLEADER was sent. See `#isProposalDeferred`. */
-  onNewLeaderSent(learner: LearnerHandler): void {
-    const { pendingZxid } = this.#reconfig;
-    if (pendingZxid !== null && learner.isParticipant)
-      this.#sendOutstandingProposals(learner, pendingZxid - 1n);
-  }
-
-  #sendOutstandingProposals(learner: LearnerHandler, afterZxid: bigint): void {
-    const nowMs = this.#nowMs();
-    for (const { zxid, data } of this.#getServer()?.writePath.getOutstanding() ?? [])
-      if (zxid > afterZxid && data !== null) this.#sendProposal(learner, zxid, data, nowMs);
+  onSyncStart(learner: LearnerHandler, committedZxid: bigint): void {
+    if (learner.isParticipant) this.#getServer()?.writePath.onTruncate(learner.sid, committedZxid);
   }
 
   /**
-   * Returns true if the proposal must wait until NEWLEADER has been sent. This applies to a pending reconfig
-   * and every later proposal. A ZooKeeper follower overwrites its last seen configuration when it receives
+   * Sends the outstanding proposals that belong before or after NEWLEADER. A pending reconfig and every later
+   * proposal come after it. A ZooKeeper follower overwrites its last seen configuration when it receives
    * NEWLEADER (Learner.syncWithLeader), so it would otherwise acknowledge a reconfig and then ignore that
    * reconfig in the next election.
    */
-  #isProposalDeferred(learner: LearnerHandler, zxid: bigint): boolean {
-    if (learner.phase !== "syncing") return false;
+  sendOutstandingProposals(learner: LearnerHandler, isAfterNewLeader: boolean): void {
+    if (!learner.isParticipant) return;
     const { pendingZxid } = this.#reconfig;
-    return pendingZxid !== null && zxid >= pendingZxid;
+    const nowMs = this.#nowMs();
+    for (const { zxid, data } of this.#getServer()?.writePath.getOutstanding() ?? []) {
+      const isDeferred = pendingZxid !== null && zxid >= pendingZxid;
+      if (isDeferred === isAfterNewLeader && data !== null) this.#sendProposal(learner, zxid, data, nowMs);
+    }
   }
 
   #sendProposal(learner: LearnerHandler, zxid: bigint, data: Uint8Array, nowMs: number): void {
-    if (this.#isProposalDeferred(learner, zxid)) return;
     learner.recordProposal(zxid, nowMs);
     this.#learners.send(learner, PacketType.PROPOSAL, zxid, data);
   }
@@ -142,24 +129,20 @@ export class LeaderBroadcast {
           `last proposed ${formatHex(this.#lastProposedZxid)}`,
       );
     this.#lastCommittedZxid = zxid;
-    this.#committedLog.add({ zxid, data });
+    const txn = { zxid, data };
+    this.#committedLog.add(txn);
     this.#counters?.commitCount.add(1);
-    if (this.#reconfig.isPending(zxid)) return this.#activateConfig(zxid, data);
-    this.#broadcast(PacketType.COMMIT, null, PacketType.INFORM, data, zxid);
+    if (this.#reconfig.isPending(zxid)) return this.#activateConfig(txn);
+    this.#broadcast(PacketType.COMMIT, null, PacketType.INFORM, data, txn, null);
   }
 
   /**
    * Activates the new configuration. If it designates a different leader, this server stops committing, and
    * all members join the new leader without an election.
    */
-  #activateConfig(zxid: bigint, data: Uint8Array): void {
+  #activateConfig(txn: CommittedProposal): void {
+    const { zxid, data } = txn;
     const designatedLeader = this.#reconfig.finish();
-    // Learners that are still syncing need the deferred proposals before the commit.
-    for (const learner of this.#learners) {
-      if (learner.phase !== "syncing" || !learner.isForwarding || !learner.isParticipant) continue;
-      this.#sendProposal(learner, zxid, data, this.#nowMs());
-      this.#sendOutstandingProposals(learner, zxid);
-    }
     const writePath = this.#getServer()?.writePath;
     // In-flight proposals must not wait for the old quorum, because its voters may now shut down. This is
     // safe because no later leader can be elected without the new quorum.
@@ -172,7 +155,8 @@ export class LeaderBroadcast {
       participantData,
       PacketType.INFORMANDACTIVATE,
       observerData,
-      zxid,
+      txn,
+      designatedLeader,
     );
   }
 
@@ -182,11 +166,14 @@ export class LeaderBroadcast {
     participantData: Uint8Array | null,
     observerType: PacketType,
     observerData: Uint8Array,
-    zxid: bigint,
+    txn: CommittedProposal,
+    designatedLeader: bigint | null,
   ): void {
+    const { zxid } = txn;
     for (const learner of this.#learners) {
       if (!learner.isForwarding) continue;
-      if (learner.isParticipant) this.#learners.send(learner, participantType, zxid, participantData);
+      if (learner.backlog !== null) learner.backlog.add(txn, designatedLeader);
+      else if (learner.isParticipant) this.#learners.send(learner, participantType, zxid, participantData);
       else this.#learners.send(learner, observerType, zxid, observerData);
     }
   }

@@ -320,7 +320,7 @@ export class LearnerConnections {
       learner.largePacketBytes = data.length;
       learner.largePacketSentMs = this.#nowMs();
     }
-    const queuedBytes = learner.out.length + learner.streamedBytes;
+    const queuedBytes = learner.out.length;
     if (queuedBytes > this.#options.maxOutboundBytes)
       return this.disconnect(
         learner,

@@ -3,6 +3,7 @@ import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import type { AvgMinMaxCounter, AvgMinMaxPercentileCounter } from "../../metrics/metricTypes.ts";
 import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
+import type { LearnerBacklog } from "./learnerBacklog.ts";
 
 /**
  * Maximum number of bytes queued for one learner. Beyond this limit, `LearnerConnections.send` disconnects
@@ -154,8 +155,8 @@ export class LearnerHandler {
   readonly out = new JuteWriter(4096);
   readonly queueMetrics = new LearnerQueueMetrics();
   readonly pingTracker = new PingTracker();
-  /** Number of bytes detached from `out` that are being sent in chunks. */
-  streamedBytes = 0;
+  /** Collects the commits instead of `out` from the first packet of a sync until NEWLEADER. */
+  backlog: LearnerBacklog | null = null;
   /** Connection state owned by the I/O layer. The core never reads it. */
   transport: object | null = null;
   sid = -1n;
@@ -173,7 +174,7 @@ export class LearnerHandler {
   syncKind: SyncKind | null = null;
   /** The last zxid in the learner's log, from ACKEPOCH. */
   peerZxid = 0n;
-  /** Whether proposals and commits are being forwarded to the learner. */
+  /** Whether the learner receives every new commit, directly or through its backlog. */
   isForwarding = false;
   /** True from the call to `LearnerMasterNetwork.flushToLearner` until the I/O layer has written `out`. */
   isFlushing = false;

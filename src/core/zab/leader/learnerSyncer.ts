@@ -1,22 +1,29 @@
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { LeaderInfo, learnerProtocolVersion, PacketType } from "../../../../protocol/records/quorum.ts";
-import { formatHex, getCounter, getEpoch, makeZxid } from "../../../../protocol/zxidAndHex.ts";
+import { formatHex, getCounter, makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
+import { formatMegabytes } from "../../../util/byteSizes.ts";
 import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
-import { estimateTxnBytes, type HistoryCallback } from "../../storage/catchUpReader.ts";
 import type { CommittedLog, CommittedProposal } from "../../storage/committedLog.ts";
-import { writePacket } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
-import type { RoleListener, SyncSourceHistory } from "../roleInterfaces.ts";
+import {
+  syncProgressIntervalMs,
+  type HistoryReader,
+  type RoleListener,
+  type SyncSourceHistory,
+} from "../roleInterfaces.ts";
 import type { LearnerConnections, LearnerMasterOptions } from "./learnerAdmissionAndTimeouts.ts";
+import { diffChunkBytes, LearnerBacklog } from "./learnerBacklog.ts";
 import type { LearnerHandler, LearnerPhase, SyncKind } from "./learnerHandler.ts";
 
 /**
- * Maximum total size in bytes, across all learners, of transactions read from disk but not yet sent. A
- * learner that needs more receives a snapshot. DIFFERS: ZooKeeper has only a per-learner limit, based on
- * snapshotSizeFactor.
+ * A learner whose backlog grows by this much while it is being sent is slower than the writes. It is
+ * disconnected, because it would hold back purges forever.
  */
-export const historyBudgetBytes = 128 * 1024 * 1024;
+export const maxBacklogGrowthBytes = 1024 * 1024 * 1024;
+
+/** Maximum number of servers for which the outcome of an interrupted sync is remembered. */
+const maxInterruptedSyncs = 1000;
 
 /** The leader's transaction history and settings, from which a sync plan is built. */
 export interface SyncPlanInput {
@@ -26,11 +33,10 @@ export interface SyncPlanInput {
   /** Whether to always send a snapshot (zookeeper.forceSnapshotSync). */
   readonly forceSnapshot: boolean;
   /**
-   * Returns transactions from the on-disk logs, starting with the last transaction at or before `zxid`.
-   * Returns null if the logs do not reach back that far, if sending a snapshot is cheaper
-   * (zookeeper.snapshotSizeFactor), or if syncing from the logs is disabled.
+   * The zxid up to which the on-disk logs were found to continue the learner's history, or null if they do
+   * not or a snapshot is cheaper.
    */
-  readFromDisk(zxid: bigint): Iterable<CommittedProposal> | null;
+  readonly checkedZxid: bigint | null;
 }
 
 /**
@@ -43,122 +49,38 @@ export interface SyncPlanInput {
 export interface SyncPlan {
   readonly kind: "DIFF" | "TRUNC" | "SNAP";
   readonly zxid: bigint;
+  /** The learner's last zxid after the truncation or snapshot, if any. */
+  readonly startZxid: bigint;
+  /** The transactions after `startZxid` and up to this zxid come from the on-disk logs. */
+  readonly loggedZxid: bigint;
+  /** The transactions after `loggedZxid`. */
   readonly proposals: readonly CommittedProposal[];
-  /** The learner's last zxid once this plan completes. Live proposals continue from there. */
-  readonly syncedZxid: bigint;
 }
 
 /** Chooses the plan for a learner whose last logged zxid is `peerZxid` (LearnerHandler.syncFollower). */
 export function planSync(peerZxid: bigint, history: SyncPlanInput): SyncPlan {
-  const { lastProcessedZxid, committedLog, forceSnapshot } = history;
+  const { lastProcessedZxid, committedLog, forceSnapshot, checkedZxid } = history;
   // If the committed log is empty, both bounds are the tree's last zxid.
   const minZxid = committedLog.minZxid ?? lastProcessedZxid;
   const maxZxid = committedLog.maxZxid ?? lastProcessedZxid;
-  const snapshotPlan: SyncPlan = {
-    kind: "SNAP",
-    zxid: lastProcessedZxid,
-    proposals: [],
-    syncedZxid: lastProcessedZxid,
+  const txns = Array.from(committedLog);
+  const plan = (kind: SyncPlan["kind"], zxid: bigint, startZxid = zxid, loggedZxid = startZxid): SyncPlan => {
+    const proposals = txns.filter((txn) => txn.zxid > loggedZxid);
+    return { kind, zxid, startZxid, loggedZxid, proposals };
   };
-  if (forceSnapshot) return snapshotPlan;
-  if (peerZxid === lastProcessedZxid)
-    return { kind: "DIFF", zxid: peerZxid, proposals: [], syncedZxid: peerZxid };
-  if (peerZxid > maxZxid && getCounter(peerZxid) !== 0)
-    return { kind: "TRUNC", zxid: maxZxid, proposals: [], syncedZxid: maxZxid };
-  const builder = new SyncPlanBuilder(peerZxid, maxZxid);
-  if (peerZxid <= maxZxid && peerZxid >= minZxid) builder.addHistory(committedLog, null);
-  else if (peerZxid < minZxid) {
-    const diskHistory = history.readFromDisk(peerZxid);
-    if (diskHistory === null) return snapshotPlan;
-    builder.addHistory(diskHistory, minZxid);
-    // Send a snapshot if there is a gap between the on-disk log and the in-memory committed log.
-    if (builder.syncedZxid < minZxid) return snapshotPlan;
-    builder.addHistory(committedLog, null);
-  }
-  return builder.build() ?? snapshotPlan;
-}
-
-/**
- * Finds the point where the learner's history diverges from the leader's, and collects the transactions that
- * the learner is missing.
- */
-class SyncPlanBuilder {
-  syncedZxid: bigint;
-  readonly #peerZxid: bigint;
-  readonly #maxZxid: bigint;
-  readonly #proposals: CommittedProposal[] = [];
-  #start: { readonly kind: "DIFF" | "TRUNC"; readonly zxid: bigint } | null = null;
-  #hasEpochMismatch = false;
-
-  constructor(peerZxid: bigint, maxZxid: bigint) {
-    this.#peerZxid = peerZxid;
-    this.#maxZxid = maxZxid;
-    this.syncedZxid = peerZxid;
-  }
-
-  /** Returns the plan, or null if the learner's position could not be found in the history. */
-  build(): SyncPlan | null {
-    if (this.#start === null || this.#hasEpochMismatch) return null;
-    const isCommitted = this.syncedZxid <= this.#maxZxid || this.syncedZxid === this.#peerZxid;
-    assert(isCommitted, "sync plan includes uncommitted transactions");
-    return { ...this.#start, proposals: this.#proposals, syncedZxid: this.syncedZxid };
-  }
-
-  /** @param untilZxid The last zxid to include, or null for no limit. */
-  addHistory(history: Iterable<CommittedProposal>, untilZxid: bigint | null): void {
-    const peerZxid = this.#peerZxid;
-    // If the learner's last zxid is the start of an epoch, the learner already has every transaction from
-    // earlier epochs.
-    const isAtEpochStart = getCounter(peerZxid) === 0;
-    let previousZxid = -1n;
-    for (const proposal of history) {
-      const { zxid } = proposal;
-      if (this.#hasEpochMismatch || (untilZxid !== null && zxid > untilZxid)) break;
-      if (zxid < peerZxid) {
-        previousZxid = zxid;
-        continue;
-      }
-      if (this.#start === null && zxid === peerZxid) this.#chooseDiff();
-      else if (this.#start === null && isAtEpochStart) this.#chooseDiff();
-      else if (this.#start === null) {
-        // The leader does not have the learner's last transaction, so truncate the learner's log. If the
-        // truncation would cross an epoch boundary, send a snapshot instead.
-        if (getEpoch(zxid) !== getEpoch(peerZxid)) this.#hasEpochMismatch = true;
-        else {
-          assert(previousZxid !== -1n, "cannot truncate the learner's log: no common transaction found");
-          this.#start = { kind: "TRUNC", zxid: previousZxid };
-        }
-      }
-      if (this.#hasEpochMismatch || zxid <= this.syncedZxid) continue;
-      this.#proposals.push(proposal);
-      this.syncedZxid = zxid;
-    }
-    if (this.#start === null && isAtEpochStart && !this.#hasEpochMismatch) this.#chooseDiff();
-  }
-
-  #chooseDiff(): void {
-    this.#start = { kind: "DIFF", zxid: this.#maxZxid };
-  }
-}
-
-/** Target size of a DIFF chunk. A chunk ends with the first transaction that reaches this size. */
-export const diffChunkBytes = 256 * 1024;
-
-/** Lazily encodes each transaction as a PROPOSAL and a COMMIT, one chunk at a time. */
-export function* encodeDiffChunks(proposals: Iterable<CommittedProposal>): Generator<Uint8Array, void> {
-  const out = new JuteWriter(4096);
-  for (const { zxid, data } of proposals) {
-    writePacket(out, PacketType.PROPOSAL, zxid, data);
-    writePacket(out, PacketType.COMMIT, zxid);
-    if (out.length >= diffChunkBytes) yield out.detach(4096);
-  }
-  if (out.length > 0) yield out.detach(0);
-}
-
-/** Splits encoded packets into fixed-size chunks. */
-export function* splitIntoChunks(packets: Uint8Array): Generator<Uint8Array, void> {
-  for (let offset = 0; offset < packets.length; offset += diffChunkBytes)
-    yield packets.subarray(offset, offset + diffChunkBytes);
+  if (forceSnapshot) return plan("SNAP", lastProcessedZxid);
+  if (peerZxid === lastProcessedZxid) return plan("DIFF", peerZxid);
+  // A learner at the start of an epoch has every transaction of the earlier epochs.
+  const isAtEpochStart = getCounter(peerZxid) === 0;
+  if (peerZxid > maxZxid) {
+    if (!isAtEpochStart) return plan("TRUNC", maxZxid);
+  } else if (peerZxid >= minZxid) {
+    // Otherwise, the learner has uncommitted transactions, and a truncation would cross an epoch boundary.
+    if (isAtEpochStart || txns.some(({ zxid }) => zxid === peerZxid)) return plan("DIFF", maxZxid, peerZxid);
+  } else if (checkedZxid !== null)
+    // Whatever the committed log has evicted since the check is in the logs too.
+    return plan("DIFF", maxZxid, peerZxid, committedLog.minZxid ?? checkedZxid);
+  return plan("SNAP", lastProcessedZxid);
 }
 
 /** The interface through which `LearnerSyncer` queries and notifies the leader or observer master. */
@@ -172,22 +94,30 @@ export interface SyncSource {
    * by then.
    */
   getNewLeaderConfig(): QuorumConfig;
+  /** Called when the sync begins. The learner discards any transactions after `committedZxid`. */
+  onSyncStart?(learner: LearnerHandler, committedZxid: bigint): void;
+  /** Called when every commit has been queued for the learner, just before NEWLEADER. */
+  onCaughtUp?(learner: LearnerHandler): void;
   /** Called when NEWLEADER has been queued for the learner. */
   onNewLeaderSent?(learner: LearnerHandler): void;
-  /**
-   * Called when the learner starts receiving all proposals and commits. The learner already has every
-   * transaction up to `syncedZxid`.
-   */
-  onForwardingStart?(learner: LearnerHandler, syncedZxid: bigint): void;
   /** Called when the learner has received a chunk of sync data. */
   onSyncProgress?(learner: LearnerHandler): void;
+}
+
+/** A sync, from its first packet until NEWLEADER. */
+interface Transfer {
+  readonly learner: LearnerHandler;
+  readonly backlog: LearnerBacklog;
+  readonly reader: HistoryReader;
+  sentBytes: number;
+  reportedMs: number;
 }
 
 /**
  * Synchronizes learners, from LEADERINFO to UPTODATE (LearnerHandler in ZooKeeper 3.9.6;
  * spec/peer.md#sync-choice).
  *
- *     LEADERINFO -> DIFF, TRUNC or SNAP -> NEWLEADER -> ACK from the learner -> UPTODATE
+ *     LEADERINFO -> DIFF, TRUNC or SNAP -> backlog -> NEWLEADER -> ACK from the learner -> UPTODATE
  */
 export class LearnerSyncer {
   readonly #options: LearnerMasterOptions;
@@ -197,7 +127,11 @@ export class LearnerSyncer {
   readonly #learners: LearnerConnections;
   readonly #source: SyncSource;
   readonly #throttler: LearnerSyncThrottler;
-  readonly #historyReadQueue = new HistoryReadQueue<LearnerHandler>(historyBudgetBytes);
+  readonly #readerByLearner = new Map<LearnerHandler, HistoryReader>();
+  /** Learners that have been sent a whole snapshot. */
+  readonly #snapshotRecipients = new WeakSet<LearnerHandler>();
+  /** The method to prefer once after an interrupted sync, so that the retry does not end the same way. */
+  readonly #retryBySid = new Map<bigint, { readonly kind: SyncKind; readonly peerZxid: bigint }>();
 
   constructor(
     options: LearnerMasterOptions,
@@ -226,20 +160,18 @@ export class LearnerSyncer {
   /** Sends everything that the learner is missing after `learner.peerZxid`, followed by NEWLEADER. */
   startSync(learner: LearnerHandler): void {
     learner.transitionTo("syncing", this.#nowMs());
+    const { sid, peerZxid } = learner;
     const { committedLog, forceSnapshot } = this.#options;
     const minZxid = committedLog.minZxid ?? this.#source.getLastProcessedZxid();
-    if (forceSnapshot || learner.peerZxid >= minZxid) return this.#sendSync(learner, null);
-    let recentProposals: readonly CommittedProposal[] = [];
-    this.#historyReadQueue.enqueue(
-      learner,
-      (maxBytes, done) => {
-        // Copy the committed log first, because it could evict the transactions that follow the on-disk
-        // history while the disk read is in progress.
-        recentProposals = Array.from(committedLog);
-        this.#history.readHistory(learner.peerZxid, recentProposals.at(0)?.zxid ?? minZxid, maxBytes, done);
-      },
-      (history) => this.#sendSync(learner, history === null ? null : [...history, ...recentProposals]),
-    );
+    const retry = this.#retryBySid.get(sid);
+    this.#retryBySid.delete(sid);
+    if (forceSnapshot || peerZxid >= minZxid || retry?.kind === "SNAP") return this.#sendSync(learner, null);
+    const hasSavedSnapshot = retry !== undefined && retry.peerZxid !== peerZxid;
+    this.#getReader(learner, peerZxid).canServeDiff(peerZxid, minZxid, hasSavedSnapshot, (canServe) => {
+      if (learner.isClosed) return;
+      if (!canServe) this.#closeReader(learner);
+      this.#sendSync(learner, canServe ? minZxid : null);
+    });
   }
 
   /** Called when the learner has acknowledged NEWLEADER. */
@@ -259,68 +191,133 @@ export class LearnerSyncer {
   onDisconnect(learner: LearnerHandler, phase: LearnerPhase): void {
     if (phase === "syncing") this.#throttler.onTransferEnd(learner);
     this.#throttler.release(learner);
-    this.#historyReadQueue.release(learner);
+    // The learner may have timed out while the logs were being checked.
+    if (phase === "syncing" && learner.backlog === null && this.#readerByLearner.has(learner))
+      this.#setRetryKind(learner, "SNAP");
+    // Saving a large snapshot can exceed initLimit or the queue limit. The learner still saves it.
+    if (this.#snapshotRecipients.has(learner) && !learner.isServing) this.#setRetryKind(learner, "DIFF");
+    learner.backlog = null;
+    this.#closeReader(learner);
   }
 
-  #sendSync(learner: LearnerHandler, history: readonly CommittedProposal[] | null): void {
+  #setRetryKind({ sid, peerZxid }: LearnerHandler, kind: SyncKind): void {
+    if (this.#retryBySid.size >= maxInterruptedSyncs) this.#retryBySid.clear();
+    this.#retryBySid.set(sid, { kind, peerZxid });
+  }
+
+  #getReader(learner: LearnerHandler, afterZxid: bigint): HistoryReader {
+    const reader = this.#readerByLearner.get(learner) ?? this.#history.openReader(afterZxid);
+    this.#readerByLearner.set(learner, reader);
+    return reader;
+  }
+
+  #closeReader(learner: LearnerHandler): void {
+    this.#readerByLearner.get(learner)?.close();
+    this.#readerByLearner.delete(learner);
+  }
+
+  #sendSync(learner: LearnerHandler, checkedZxid: bigint | null): void {
     const { committedLog, forceSnapshot } = this.#options;
     const lastProcessedZxid = this.#source.getLastProcessedZxid();
-    const { kind, zxid, proposals, syncedZxid } = planSync(learner.peerZxid, {
-      lastProcessedZxid,
-      committedLog,
-      forceSnapshot,
-      readFromDisk: () => history,
-    });
+    const plan = planSync(learner.peerZxid, { lastProcessedZxid, committedLog, forceSnapshot, checkedZxid });
+    const { kind, zxid, startZxid, loggedZxid } = plan;
     const rejectionReason = this.#throttler.tryAcquire(learner, kind === "SNAP" ? "SNAP" : "DIFF");
-    if (rejectionReason !== null) return this.#learners.disconnect(learner, rejectionReason);
+    if (rejectionReason !== null) {
+      this.#closeReader(learner);
+      return this.#learners.disconnect(learner, rejectionReason);
+    }
     this.#log.report(
       "info",
       `server ${learner.sid} is at ${formatHex(learner.peerZxid)}; sending ${kind} ${formatHex(zxid)} ` +
-        `with ${proposals.length} transactions`,
+        (loggedZxid > startZxid ? "from the transaction log" : `with ${plan.proposals.length} transactions`),
     );
-    if (kind === "SNAP") this.#historyReadQueue.release(learner);
     this.#learners.send(learner, PacketType[kind], zxid, null);
-    this.#stream(learner, kind === "SNAP" ? null : encodeDiffChunks(proposals));
+    if (learner.isClosed) return;
+    const backlog = new LearnerBacklog(plan, makeZxid(this.#source.getEpoch(), 0), learner.isParticipant);
+    const reader = this.#getReader(learner, startZxid);
+    const transfer = { learner, backlog, reader, sentBytes: 0, reportedMs: this.#nowMs() };
+    learner.backlog = backlog;
     learner.isForwarding = true;
-    this.#source.onForwardingStart?.(learner, syncedZxid);
+    this.#source.onSyncStart?.(learner, zxid);
+    if (kind !== "SNAP") return this.#sendBatch(transfer);
+    this.#stream(transfer, null, () => {
+      backlog.growthBytes = 0;
+      this.#onBatchSent(transfer, Infinity);
+    });
+  }
+
+  /** Sends the oldest part of the backlog. */
+  #sendBatch(transfer: Transfer): void {
+    const { learner, backlog, reader } = transfer;
+    const send = (batchBytes: number, txns: readonly CommittedProposal[]): void =>
+      this.#stream(transfer, backlog.encodeChunks(txns), () => this.#onBatchSent(transfer, batchBytes));
+    const range = backlog.getLogRange();
+    if (range === null) return send(backlog.cachedBytes, backlog.takeCached());
+    reader.read(range.afterZxid, range.untilZxid, (result) => {
+      if (learner.isClosed) return;
+      this.#onProgress(transfer, 0);
+      if (!(result instanceof Error)) return send(Infinity, result);
+      this.#setRetryKind(learner, "SNAP");
+      this.#learners.disconnect(learner, `${result.message}; it will receive a snapshot when it reconnects`);
+    });
   }
 
   /**
-   * Streams sync data to the learner. This is a separate method because closures created in `#sendSync` would
-   * retain its `history` argument until the transfer completes.
+   * Continues with the backlog, or hands the learner over to the broadcast.
+   * @param batchBytes The size of the batch if it was the whole backlog, otherwise Infinity.
    */
-  #stream(learner: LearnerHandler, chunks: Iterable<Uint8Array> | null): void {
+  #onBatchSent(transfer: Transfer, batchBytes: number): void {
+    const { learner, backlog } = transfer;
+    const { cachedBytes, growthBytes } = backlog;
+    if (growthBytes > maxBacklogGrowthBytes)
+      return this.#learners.disconnect(
+        learner,
+        `server ${learner.sid} is too slow: it fell behind by another ${formatMegabytes(growthBytes)} while ` +
+          "catching up. Check its network and disk",
+      );
+    // Under heavy load, the backlog stops shrinking at the amount that commits while a batch is sent.
+    const isMinimal = cachedBytes <= diffChunkBytes || cachedBytes >= batchBytes;
+    const canQueue = isMinimal && cachedBytes <= this.#options.maxOutboundBytes / 8;
+    if (backlog.getLogRange() !== null || !canQueue) return this.#sendBatch(transfer);
+    // Nothing can commit between here and NEWLEADER, from which on the learner receives the broadcast.
+    for (const txn of backlog.takeCached())
+      backlog.send(txn, (type, zxid, data) => this.#learners.send(learner, type, zxid, data));
+    this.#source.onCaughtUp?.(learner);
+    if (!learner.isClosed) this.#sendNewLeader(learner);
+  }
+
+  #stream(transfer: Transfer, chunks: Iterable<Uint8Array> | null, done: () => void): void {
     this.#history.stream(
-      learner,
+      transfer.learner,
       chunks,
-      () => this.#onChunkSent(learner),
-      () => this.#onStreamEnd(learner),
+      (bytes) => this.#onProgress(transfer, bytes),
+      () => {
+        if (!transfer.learner.isClosed) done();
+      },
     );
   }
 
-  /** Treats each chunk sent as a heartbeat, because a learner sends nothing while it is syncing. */
-  #onChunkSent(learner: LearnerHandler): void {
+  /** Treats progress as a heartbeat, because a learner sends nothing while it is syncing. */
+  #onProgress(transfer: Transfer, sentBytes: number): void {
+    const { learner, backlog } = transfer;
     if (learner.isClosed) return;
     this.#learners.renewDeadline(learner);
     this.#source.onSyncProgress?.(learner);
-  }
-
-  /**
-   * Streams the packets that were queued during the transfer. Sends NEWLEADER once the backlog fits in one
-   * chunk.
-   */
-  #onStreamEnd(learner: LearnerHandler): void {
-    if (learner.isClosed) return;
-    learner.streamedBytes = 0;
-    if (learner.out.length <= diffChunkBytes) return this.#sendNewLeader(learner);
-    const backlog = learner.out.detach(4096);
-    learner.streamedBytes = backlog.length;
-    this.#stream(learner, splitIntoChunks(backlog));
+    transfer.sentBytes += sentBytes;
+    if (this.#nowMs() - transfer.reportedMs < syncProgressIntervalMs) return;
+    transfer.reportedMs = this.#nowMs();
+    this.#log.report(
+      "info",
+      `still syncing server ${learner.sid}: sent ${formatMegabytes(transfer.sentBytes)}, at ` +
+        `${formatHex(backlog.sentZxid)} of ${formatHex(this.#source.getLastProcessedZxid())}`,
+    );
   }
 
   #sendNewLeader(learner: LearnerHandler): void {
     learner.transitionTo("told", this.#nowMs());
-    this.#historyReadQueue.release(learner);
+    learner.backlog = null;
+    this.#closeReader(learner);
+    if (learner.syncKind === "SNAP") this.#snapshotRecipients.add(learner);
     this.#throttler.onTransferEnd(learner);
     this.#learners.renewDeadline(learner);
     const { text: configText } = this.#source.getNewLeaderConfig();
@@ -388,64 +385,4 @@ export class LearnerSyncThrottler {
     const { inflightSnapCount, inflightDiffCount } = this.#metrics?.summaries ?? {};
     (kind === "SNAP" ? inflightSnapCount : inflightDiffCount)?.add(this.#counts[kind]);
   }
-}
-
-interface QueuedRead<Learner> {
-  readonly learner: Learner;
-  readonly read: (maxBytes: number, done: HistoryCallback) => void;
-  readonly done: HistoryCallback;
-}
-
-/**
- * Queues the disk reads of transactions that learners missed during a long outage. Reads run one at a time,
- * so that each read knows the remaining memory budget. A learner that needs more than the budget receives a
- * streamed snapshot instead.
- */
-export class HistoryReadQueue<Learner extends { readonly isClosed: boolean }> {
-  readonly #maxBytes: number;
-  readonly #reservedBytesByLearner = new Map<Learner, number>();
-  /** Queued reads, at most one per learner. The read at the head of the queue is in progress. */
-  readonly #queue: QueuedRead<Learner>[] = [];
-
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
-  }
-
-  /**
-   * Queues a read for the learner. `read` is called when the entry reaches the front of the queue, and `done`
-   * when the read completes. Neither is called if the learner has disconnected.
-   */
-  enqueue(learner: Learner, read: QueuedRead<Learner>["read"], done: HistoryCallback): void {
-    this.#queue.push({ learner, read, done });
-    if (this.#queue.length === 1) this.#startNextRead();
-  }
-
-  /** Releases the memory reserved for a learner that has received its history or disconnected. */
-  release(learner: Learner): void {
-    this.#reservedBytesByLearner.delete(learner);
-  }
-
-  #startNextRead(): void {
-    while (this.#queue.length > 0 && this.#queue[0].learner.isClosed) this.#queue.shift();
-    if (this.#queue.length === 0) return;
-    const queuedRead = this.#queue[0];
-    const { learner, read, done } = queuedRead;
-    let remainingBytes = this.#maxBytes;
-    for (const bytes of this.#reservedBytesByLearner.values()) remainingBytes -= bytes;
-    read(remainingBytes, (history) => {
-      assert(this.#queue.at(0) === queuedRead, "history read completed twice for the same learner");
-      if (!learner.isClosed) {
-        if (history !== null) this.#reservedBytesByLearner.set(learner, estimateHistoryBytes(history));
-        done(history);
-      }
-      this.#queue.shift();
-      this.#startNextRead();
-    });
-  }
-}
-
-function estimateHistoryBytes(history: readonly CommittedProposal[]): number {
-  let bytes = 0;
-  for (const { data } of history) bytes += estimateTxnBytes(data.length);
-  return bytes;
 }

@@ -32,7 +32,12 @@ import {
   type PingData,
 } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
-import type { LearnerHistory, ProposedTxn, RoleListener } from "../roleInterfaces.ts";
+import {
+  syncProgressIntervalMs,
+  type LearnerHistory,
+  type ProposedTxn,
+  type RoleListener,
+} from "../roleInterfaces.ts";
 import { DigestChecker } from "./digestMismatch.ts";
 import { LearnerSync, type LearnerState, type LearnerSyncListener } from "./syncWithLeader.ts";
 
@@ -348,6 +353,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   #lastReceivedMs: number;
   /** Time at which the leader's epoch was received. */
   #epochReceivedMs = 0;
+  #progressReportedMs = 0;
 
   constructor(
     state: LearnerState,
@@ -446,7 +452,16 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
     if (this.#broadcast !== null) return this.#broadcast.handlePacket(packet);
     if (!this.hasReceivedEpoch) this.#epochReceivedMs = this.#nowMs();
     else this.#isInDiscovery = false;
+    if (packet.type === PacketType.COMMIT || packet.type === PacketType.INFORM)
+      this.#reportProgress(packet.zxid);
     this.#sync.handlePacket(packet);
+  }
+
+  #reportProgress(zxid: bigint): void {
+    const nowMs = this.#nowMs();
+    if (nowMs - Math.max(this.#epochReceivedMs, this.#progressReportedMs) < syncProgressIntervalMs) return;
+    this.#progressReportedMs = nowMs;
+    this.#listener.report("info", `still syncing: received the transactions up to ${formatHex(zxid)}`);
   }
 
   /** Records activity from the leader, even if only part of a packet was received. */

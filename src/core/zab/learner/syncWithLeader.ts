@@ -89,6 +89,7 @@ class SyncBuffer {
   #txns: ProposedTxn[] = [];
   /** Number of leading entries in `#txns` that are committed. */
   #committedCount = 0;
+  #committedBytes = 0;
   #lastZxid: bigint;
   #committedZxid: bigint;
   /** The oldest zxid that the leader may send again. */
@@ -106,6 +107,16 @@ class SyncBuffer {
   /** Number of committed transactions still in the buffer. */
   get committedCount(): number {
     return this.#committedCount;
+  }
+
+  /** Size of the transactions that were committed since the last `takeCommitted`. */
+  get committedBytes(): number {
+    return this.#committedBytes;
+  }
+
+  /** The version of the most recently proposed configuration, or 0 if there is none. */
+  get configVersion(): bigint {
+    return this.#reconfig?.config.version ?? 0n;
   }
 
   /**
@@ -163,6 +174,7 @@ class SyncBuffer {
       );
     this.#committedZxid = zxid;
     this.#committedCount++;
+    this.#committedBytes += estimatePacketBytes(oldestProposal);
     return null;
   }
 
@@ -173,11 +185,12 @@ class SyncBuffer {
     return this.#reconfig?.zxid === zxid ? this.#reconfig.config : null;
   }
 
-  /** Removes and returns the committed transactions. */
-  takeCommitted(): readonly ProposedTxn[] {
-    const committed = this.#txns.slice(0, this.#committedCount);
-    this.#txns = this.#txns.slice(this.#committedCount);
-    this.#committedCount = 0;
+  /** Removes and returns the oldest `count` committed transactions. */
+  takeCommitted(count = this.#committedCount): readonly ProposedTxn[] {
+    const committed = this.#txns.slice(0, count);
+    this.#txns = this.#txns.slice(count);
+    this.#committedCount -= count;
+    this.#committedBytes = 0;
     return committed;
   }
 }
@@ -192,6 +205,8 @@ const emptyBytes = new Uint8Array(0);
  * connection pauses until they are processed.
  */
 export const maxQueuedBytes = 1024 * 1024;
+/** Size of the committed transactions at which they are applied without waiting for NEWLEADER. */
+export const maxCommittedBytes = 4 * 1024 * 1024;
 /** Per-packet overhead in bytes, counted in addition to the packet's data. */
 const packetOverheadBytes = 100;
 
@@ -224,9 +239,12 @@ export class LearnerSync {
   #snapshotZxid: bigint | null = null;
   /** The configuration from NEWLEADER. It is activated on UPTODATE unless it is still uncommitted. */
   #leaderConfig: QuorumConfig | null = null;
+  /** The version of this server's committed configuration. */
+  #configVersion: bigint;
 
   constructor(state: LearnerState, history: SyncHistory, listener: LearnerSyncListener) {
     this.#state = state;
+    this.#configVersion = state.configVersion;
     this.#history = history;
     this.#listener = listener;
     this.#buffer = new SyncBuffer(state.lastLoggedZxid);
@@ -335,6 +353,8 @@ export class LearnerSync {
   #processPacket(packet: QuorumPacket): void {
     try {
       this.#dispatch(packet);
+      if (this.#phase === "syncing" && this.#buffer.committedBytes >= maxCommittedBytes)
+        this.#applyCommitted();
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
       this.#fail(`cannot decode ${packetTypeName(packet.type)} from the leader: ${error.message}`);
@@ -501,8 +521,27 @@ export class LearnerSync {
   }
 
   #activateConfig(config: QuorumConfig, designatedLeader: bigint | null, zxid: bigint): void {
+    if (config.version > this.#configVersion) this.#configVersion = config.version;
     if (this.#listener.activateConfig(config, designatedLeader, zxid))
       this.#fail("the new configuration changes this server's role or leader");
+  }
+
+  /**
+   * Frees the buffer during a long sync. If the sync then fails, the log ends within the leader's history, as
+   * it does after a crash during NEWLEADER, and the next DIFF continues from there.
+   */
+  #applyCommitted(): void {
+    const buffer = this.#buffer;
+    // Leave a transaction for `saveSnapshot`, which checks the digest of the last one.
+    if (this.hasSnapshot)
+      return this.#history.applyToSnapshot(buffer.takeCommitted(buffer.committedCount - 1));
+    // The log must not get ahead of the stored configuration, which may be incomplete until NEWLEADER. The vote
+    // of a leader that is not established lacks the configuration that the leader is about to activate.
+    const canInheritConfig = this.#configVersion !== 0n && this.#state.leader.currentEpoch !== this.#epoch;
+    if (canInheritConfig || buffer.configVersion > this.#configVersion) return;
+    const { committedZxid } = buffer;
+    const done = this.#beginDiskOperation(() => (this.#lastLoggedZxid = committedZxid));
+    this.#history.logAndApply(buffer.takeCommitted(), done);
   }
 
   #handleNewLeader({ zxid, data }: QuorumPacket): void {
@@ -575,6 +614,6 @@ export class LearnerSync {
   }
 }
 
-function estimatePacketBytes({ data }: QuorumPacket): number {
+function estimatePacketBytes({ data }: Pick<QuorumPacket, "data">): number {
   return packetOverheadBytes + (data?.length ?? 0);
 }

@@ -1,8 +1,7 @@
-import { getErrorMessage } from "../../../util/errorInspection.ts";
+import { getErrorMessage, toError } from "../../../util/errorInspection.ts";
 import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import { checkRepairable, recordRepair } from "../../storage/automaticRepair.ts";
 import { isCorruptionError } from "../../storage/errors.ts";
-import type { HistoryCallback } from "../../storage/catchUpReader.ts";
 import type { DiskStorage, PreparedState } from "../../storage/diskStorage.ts";
 import {
   readCommittedZxid,
@@ -13,6 +12,7 @@ import {
 import type { FileSystem } from "../../storage/fileSystem.ts";
 import { readLeaderSnapshot } from "../../storage/snapshotReader.ts";
 import { streamSnapshot } from "../../storage/snapshotWriter.ts";
+import type { HistoryReader } from "../roleInterfaces.ts";
 import type { PeerData } from "./peerData.ts";
 
 /** The signature that follows a snapshot on the wire. */
@@ -21,6 +21,9 @@ const snapshotSignature = "BenWasHere";
 /** A snapshot of a larger tree would delay the shutdown by more than about a second. */
 const maxFinalSnapshotNodes = 250_000;
 const maxFinalSnapshotBytes = 64 * 1024 * 1024;
+
+/** Bytes of transactions sent to a learner per event-loop iteration. They must outpace the clients' writes. */
+const maxBurstBytes = 4 * 1024 * 1024;
 
 export interface PeerDiskOptions {
   /** The directory that contains the snapshots and epoch files. */
@@ -140,16 +143,35 @@ export class PeerDisk {
     );
   }
 
-  readHistory(zxid: bigint, untilZxid: bigint, maxBytes: number, done: HistoryCallback): void {
-    this.#storage.readHistory(zxid, untilZxid, this.#options.snapshotSizeFactor, maxBytes).then(
-      (history) => this.#listener.handleInput(() => done(history)),
-      (error: unknown) => {
-        this.#listener.warn(
-          `sending a snapshot to a learner because reading the transaction logs failed: ${String(error)}`,
-        );
-        this.#listener.handleInput(() => done(null));
+  /** The reader runs beside the other operations, so that a long sync does not delay them. */
+  openReader(startZxid: bigint): HistoryReader {
+    const reader = this.#storage.openCatchUpReader(startZxid);
+    const { snapshotSizeFactor } = this.#options;
+    let pendingCall = Promise.resolve();
+    let isClosed = false;
+    const deliver = <Result>(call: Promise<Result>, done: (result: Result) => void): void => {
+      pendingCall = call.then((result) => this.#listener.handleInput(() => done(result)));
+    };
+    const onCheckError = (error: unknown): boolean => {
+      this.#listener.warn(
+        `sending a snapshot to a learner because reading the transaction logs failed: ${String(error)}`,
+      );
+      return false;
+    };
+    return {
+      canServeDiff: (afterZxid, untilZxid, isAnySize, done) => {
+        const sizeFactor = isAnySize && snapshotSizeFactor >= 0 ? Infinity : snapshotSizeFactor;
+        deliver(reader.canServeDiff(afterZxid, untilZxid, sizeFactor).catch(onCheckError), done);
       },
-    );
+      read: (afterZxid, untilZxid, done) => {
+        if (!isClosed) deliver(reader.read(afterZxid, untilZxid).catch(toError), done);
+      },
+      close: () => {
+        isClosed = true;
+        // Failing to close a file that was only read loses nothing.
+        pendingCall.then(() => reader.close()).catch(() => undefined);
+      },
+    };
   }
 
   truncate(zxid: bigint, done: (isTruncated: boolean) => void): void {
@@ -279,12 +301,12 @@ export class PeerDisk {
   stream(
     stream: LearnerStream,
     chunks: Iterable<Uint8Array> | null,
-    onChunkSent: () => void,
+    onChunkSent: (bytes: number) => void,
     done: () => void,
   ): void {
     const write = async (bytes: Uint8Array): Promise<void> => {
       await stream.write(bytes);
-      this.#listener.handleInput(onChunkSent);
+      this.#listener.handleInput(() => onChunkSent(bytes.length));
     };
     this.#send(chunks, write).then(
       () => {
@@ -300,11 +322,16 @@ export class PeerDisk {
     write: (bytes: Uint8Array) => Promise<void>,
   ): Promise<void> {
     if (chunks !== null) {
+      let burstBytes = 0;
       for (const chunk of chunks) {
+        if (burstBytes >= maxBurstBytes) {
+          burstBytes = 0;
+          await this.#listener.yieldToEventLoop();
+        }
         await write(chunk);
-        await this.#listener.yieldToEventLoop();
+        burstBytes += chunk.length;
       }
-      return;
+      return this.#listener.yieldToEventLoop();
     }
     const { tree, timeouts } = this.#data;
     await streamSnapshot(tree.createSnapshot(0n, timeouts), snapshotSignature, write, () =>

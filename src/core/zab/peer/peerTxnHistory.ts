@@ -1,17 +1,24 @@
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
+import { formatMegabytes } from "../../../util/byteSizes.ts";
 import type { Clock } from "../../clock.ts";
 import type { RestoredState } from "../../requests/maintenance/loadRestoredState.ts";
 import { maxRepairs } from "../../storage/automaticRepair.ts";
-import type { HistoryCallback } from "../../storage/catchUpReader.ts";
 import type { PreparedState } from "../../storage/diskStorage.ts";
 import type { EpochKind } from "../../storage/epochFiles.ts";
 import type { LearnerHandler } from "../leader/learnerHandler.ts";
 import { DigestRecovery } from "../learner/digestMismatch.ts";
-import type { LeaderHistory, LearnerHistory, ProposedTxn } from "../roleInterfaces.ts";
+import {
+  syncProgressIntervalMs,
+  type HistoryReader,
+  type LeaderHistory,
+  type LearnerHistory,
+  type ProposedTxn,
+} from "../roleInterfaces.ts";
 import type { ConfigStore } from "./configStore.ts";
 import type { PeerData } from "./peerData.ts";
+import type { SnapshotStream } from "./peerDisk.ts";
 import type { PeerIo } from "./peerIo.ts";
 
 /** Tracks the last transaction appended to a peer's log and the last transaction synced to disk. */
@@ -49,6 +56,12 @@ export class LogProgress {
   /** Whether everything appended so far is on disk. */
   get isAllLogged(): boolean {
     return this.#lastAppendedZxid <= this.#lastSyncedZxid;
+  }
+
+  /** Runs the callback when the appended transaction `zxid` is on disk, which may be immediately. */
+  whenLogged(zxid: bigint, callback: () => void): void {
+    if (this.isAllLogged || zxid <= this.#lastSyncedZxid) callback();
+    else this.#waiters.push({ zxid, callback });
   }
 
   /** Runs the callback when everything appended so far is on disk. */
@@ -161,14 +174,20 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
 
   // ---- syncing learners -----------------------------------------------------------------------------
 
-  readHistory(zxid: bigint, untilZxid: bigint, maxBytes: number, done: HistoryCallback): void {
-    this.#io.disk.readHistory(zxid, untilZxid, maxBytes, done);
+  openReader(startZxid: bigint): HistoryReader {
+    const reader = this.#io.disk.openReader(startZxid);
+    return {
+      ...reader,
+      // The other servers can commit a transaction before it is on this server's disk.
+      read: (afterZxid, untilZxid, done) =>
+        this.#logProgress.whenLogged(untilZxid, () => reader.read(afterZxid, untilZxid, done)),
+    };
   }
 
   stream(
     learner: LearnerHandler,
     chunks: Iterable<Uint8Array> | null,
-    onChunkSent: () => void,
+    onChunkSent: (bytes: number) => void,
     done: () => void,
   ): void {
     const stream = this.#io.learners.beginStream(learner);
@@ -202,7 +221,30 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     this.data.committedLog.clear();
     this.isRestored = false;
     const stream = this.#io.master.beginSnapshot();
-    if (stream !== null) this.#io.disk.receiveSnapshot(zxid, stream, () => this.#resetTo(zxid, done));
+    if (stream === null) return;
+    this.#io.disk.receiveSnapshot(zxid, this.#withProgressReports(stream), () => this.#resetTo(zxid, done));
+  }
+
+  #withProgressReports(stream: SnapshotStream): SnapshotStream {
+    let bytes = 0;
+    let reportedMs = this.#clock.monotonicMs;
+    return {
+      next: async () => {
+        const chunk = await stream.next();
+        bytes += chunk?.length ?? 0;
+        if (chunk !== null && this.#clock.monotonicMs - reportedMs >= syncProgressIntervalMs) {
+          reportedMs = this.#clock.monotonicMs;
+          this.#io.report("info", `still syncing: received ${formatMegabytes(bytes)} of the snapshot`);
+        }
+        return chunk;
+      },
+      end: (remainder) => stream.end(remainder),
+      fail: (reason) => stream.fail(reason),
+    };
+  }
+
+  applyToSnapshot(committedTxns: readonly ProposedTxn[]): void {
+    for (const proposal of committedTxns) this.data.apply(proposal, false);
   }
 
   saveSnapshot(zxid: bigint, committedTxns: readonly ProposedTxn[], done: () => void): void {

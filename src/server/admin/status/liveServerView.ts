@@ -76,13 +76,13 @@ function getObservers(learners: LearnerConnections): LearnerHandler[] {
 }
 
 function toObserverView(learner: LearnerHandler, clock: ServerClock): ObserverView {
-  const { remoteAddress, sid, isFlushing, out: outputBuffer, streamedBytes, stats } = learner;
+  const { remoteAddress, sid, isFlushing, out: outputBuffer, backlog, stats } = learner;
   return {
     remoteAddress,
     sid,
     establishedMs: Math.trunc(clock.wallMs + stats.connectedMs - clock.monotonicMs),
     queuedPackets: isFlushing ? stats.unflushedPackets : 0,
-    queuedBytes: outputBuffer.length + streamedBytes,
+    queuedBytes: outputBuffer.length + (backlog?.cachedBytes ?? 0),
     packetsReceived: stats.packetsReceived,
     packetsSent: stats.packetsSent,
     requests: stats.requests,

@@ -156,6 +156,21 @@ export const syncMutants: Mutants = {
       return {};
     },
   },
+  "catching up: the broadcast takes over while part of the backlog is only in the log": {
+    settings: {
+      "storage/committedLog.ts:minCommitLogCount": 1,
+      "zab/leader/learnerBacklog.ts:maxCachedBytes": 300,
+      snapshotSizeFactor: 100,
+    },
+    patches: [
+      { file: "zab/leader/learnerSyncer.ts", before: "backlog.getLogRange() !== null || ", after: "" },
+    ],
+  },
+  "catching up: a DIFF from the log continues after a transaction that the leader does not have": {
+    faultKinds: ["falseStart", "isolateLeader"],
+    settings: { "storage/committedLog.ts:minCommitLogCount": 1, snapshotSizeFactor: 100 },
+    patches: [{ file: "storage/catchUpReader.ts", before: "!isInHistory || ", after: "" }],
+  },
   // Reproduces ZOOKEEPER-3642.
   "a partially received snapshot is kept as the tree": {
     faultKinds: ["brokenSnapshots", "wipe"],

@@ -29,6 +29,8 @@ export class StorageOracle {
 
   instrument(process: SimulatedProcess, storage: DiskStorage): void {
     this.#instrumentSnapshots(process, storage);
+    // The previous release has no such reader.
+    if (Reflect.has(storage, "openCatchUpReader")) this.#countLogReads(storage);
     // Faults change the files only while the server is down, so this holds for the life of the process.
     if (this.#faultModel.hasAlteredFiles(process.sid)) return;
     this.#instrumentPurge(process, storage);
@@ -82,6 +84,28 @@ export class StorageOracle {
       const quarantineDirs = await repair(source, ...args);
       onWritten(source.zxid);
       return quarantineDirs;
+    };
+  }
+
+  #countLogReads(storage: DiskStorage): void {
+    const openReader = storage.openCatchUpReader.bind(storage);
+    storage.openCatchUpReader = (afterZxid) => {
+      const reader = openReader(afterZxid);
+      const [canServeDiff, read] = [reader.canServeDiff.bind(reader), reader.read.bind(reader)];
+      let caseName = "backlog batches from the log";
+      reader.canServeDiff = (...args) => {
+        caseName = "DIFF batches from the log";
+        return canServeDiff(...args);
+      };
+      reader.read = async (...args) => {
+        const txns = await read(...args).catch((error: unknown) => {
+          this.#reporter.recordCase("failed log reads during a sync");
+          throw error;
+        });
+        if (txns.length > 0) this.#reporter.recordCase(caseName);
+        return txns;
+      };
+      return reader;
     };
   }
 

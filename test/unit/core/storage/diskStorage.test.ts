@@ -1,12 +1,12 @@
 import { expect } from "chai";
 import type { JuteWriter } from "../../../../protocol/jute/writer.ts";
-import { estimateTxnBytes, readHistory } from "../../../../src/core/storage/catchUpReader.ts";
 import { DiskStorage, type StorageOptions } from "../../../../src/core/storage/diskStorage.ts";
 import { MemoryStorage } from "../../../../src/core/storage/memoryStorage.ts";
 import { SnapshotTrigger } from "../../../../src/core/storage/snapCountTrigger.ts";
 import { createGzipDeflater, createGzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { appendTxn } from "../../../harness/appendTxn.ts";
 import { defaultStorageOptions } from "../../../harness/defaultOptions.ts";
+import { readDiff, readZxids } from "../../../harness/readDiff.ts";
 import { SeededRandom } from "../../../simulation/random.ts";
 import { createDiskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 import { createTxnBody, ModelSnapshotSource, StorageModel } from "../../../simulation/storageModel.ts";
@@ -307,22 +307,65 @@ describe("DiskStorage", () => {
     }
   });
 
-  it("reads history from the logs unless it exceeds the memory limit", async () => {
-    const { storage, append, disk, model } = await createFixture();
+  it("compares only the missing transactions with snapshotSizeFactor, without the log's padding", async () => {
+    const { storage, append, model } = await createFixture(undefined, false, { preAllocBytes: 65_536 });
     for (let zxid = 1n; zxid <= 9n; zxid++) append(zxid);
-    await storage.takeSnapshot(new ModelSnapshotSource(model));
+    const { bytes } = await storage.takeNextSnapshot(() => new ModelSnapshotSource(model));
     await storage.close();
-    const txnBytes = estimateTxnBytes(createTxnBody(1n, 1, 10, 1).length);
-    const readZxids = async (zxid: bigint, maxBytes: number): Promise<bigint[] | null> => {
-      const history = await readHistory(disk, options.dirs, 1 << 20, 1000, zxid, 8n, maxBytes);
-      return history?.map((txn) => txn.zxid) ?? null;
-    };
-    expect(await readZxids(5n, txnBytes * 4)).to.deep.equal([5n, 6n, 7n, 8n]);
-    expect(await readZxids(4n, txnBytes * 4)).to.equal(null);
+    const sizeFactor = (3.5 * createTxnBody(1n, 1, 10, 1).length) / bytes;
+    expect(await readDiff(storage, 5n, 8n, sizeFactor)).to.deep.equal([6n, 7n, 8n]);
+    expect(await readDiff(storage, 4n, 8n, sizeFactor)).to.equal(null);
+    expect(await readDiff(storage, 7n, 8n, -1)).to.equal(null);
+    expect(await readDiff(storage, 8n, 10n), "the logs end before the committed log").to.equal(null);
+  });
+
+  for (const preAllocBytes of [0, 65_536])
+    it(`follows a log that grows and rolls during a sync, with ${preAllocBytes} bytes of padding`, async () => {
+      const { storage, append, events, disk } = await createFixture(undefined, false, { preAllocBytes });
+      const reader = storage.openCatchUpReader(0n);
+      for (let zxid = 2n; zxid <= 30n; zxid += 2n) {
+        append(zxid - 1n);
+        append(zxid);
+        storage.flush();
+        while (!events.includes(`synced ${zxid}`)) await new Promise(setImmediate);
+        expect(await readZxids(reader, zxid - 2n, zxid)).to.deep.equal([zxid - 1n, zxid]);
+      }
+      expect((await listFileNames(disk)).filter((name) => name.startsWith("log.")).length).to.be.above(2);
+    });
+
+  it("reads a long backlog in bounded batches", async () => {
+    const { storage } = await createFixture();
+    for (let zxid = 1n; zxid <= 12n; zxid++) storage.append(zxid, createTxnBody(zxid, 1, 1_000_000, 1));
+    await storage.close();
+    const reader = storage.openCatchUpReader(0n);
+    for (let zxid = 0n; zxid < 12n;) {
+      const txns = await reader.read(zxid, 12n);
+      expect(txns.length).to.be.at.most(4);
+      for (const txn of txns)
+        expect(Buffer.compare(txn.data, createTxnBody(++zxid, 1, 1_000_000, 1))).to.equal(0);
+    }
+  });
+
+  it("retains the logs that a syncing learner needs, unless the purge is urgent", async () => {
+    const { storage, append, model } = await createFixture();
+    for (let zxid = 1n; zxid <= 8n; zxid++) {
+      append(zxid);
+      await storage.drain();
+      await storage.takeSnapshot(new ModelSnapshotSource(model));
+    }
+    const [firstReader, secondReader] = [1n, 4n].map((zxid) => storage.openCatchUpReader(zxid));
+    await storage.purge(1);
+    expect(await readDiff(storage, 1n, 8n)).to.have.lengthOf(7);
+    await firstReader.close();
+    expect(await storage.purge(1))
+      .to.include("log.3")
+      .and.not.include("log.5");
+    expect(await storage.purge(1, true)).to.include("log.5");
+    expect(await secondReader.read(4n, 8n).catch(String)).to.include("lack transactions after 0x4");
   });
 
   it("returns no history across a leader's snapshot, because the logs have a gap before it", async () => {
-    const { storage, append, disk, model } = await createFixture();
+    const { storage, append, model } = await createFixture();
     for (const zxid of [1n, 2n, 3n]) append(zxid);
     await storage.drain();
     for (let zxid = 4n; zxid <= 9n; zxid++) model.apply(zxid, createTxnBody(zxid, 1, 10, 1));
@@ -330,12 +373,18 @@ describe("DiskStorage", () => {
     const epochZxid = 1n << 32n;
     for (const zxid of [epochZxid + 1n, epochZxid + 2n]) append(zxid);
     await storage.close();
-    const readZxids = async (zxid: bigint): Promise<bigint[] | null> => {
-      const history = await readHistory(disk, options.dirs, 1 << 20, 1000, zxid, epochZxid + 2n, 1 << 20);
-      return history?.map((txn) => txn.zxid) ?? null;
-    };
-    expect(await readZxids(2n)).to.equal(null);
-    expect(await readZxids(epochZxid + 1n)).to.deep.equal([epochZxid + 1n, epochZxid + 2n]);
+    expect(await readDiff(storage, 2n, epochZxid + 2n)).to.equal(null);
+    expect(await readDiff(storage, epochZxid + 1n, epochZxid + 2n)).to.deep.equal([epochZxid + 2n]);
+  });
+
+  it("returns no history for a learner whose last transaction was never committed", async () => {
+    const { storage, append } = await createFixture();
+    const epochZxid = 1n << 32n;
+    for (const zxid of [1n, 2n, epochZxid + 1n]) append(zxid);
+    await storage.close();
+    expect(await readDiff(storage, 3n, epochZxid + 1n)).to.equal(null);
+    for (const zxid of [2n, epochZxid])
+      expect(await readDiff(storage, zxid, epochZxid + 1n)).to.deep.equal([epochZxid + 1n]);
   });
 
   it("fails with exit code 10 if a snapshot cannot be written", async () => {

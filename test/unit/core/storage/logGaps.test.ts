@@ -11,6 +11,7 @@ import { truncateAfter } from "../../../../src/core/storage/truncation.ts";
 import { createGzipDeflater, createGzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 import { defaultStorageOptions } from "../../../harness/defaultOptions.ts";
+import { readDiff } from "../../../harness/readDiff.ts";
 import { SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 import { createTxnBody, ModelSnapshotSource, StorageModel } from "../../../simulation/storageModel.ts";
 
@@ -96,13 +97,13 @@ async function tryRecover(disk: SimulatedDisk): Promise<string | undefined> {
 }
 
 const readHistory = (disk: SimulatedDisk): Promise<readonly unknown[] | null> =>
-  openStorage(disk).readHistory(makeZxid(1, 1), makeZxid(3, recordsPerLog), 1e9, 1e9);
+  readDiff(openStorage(disk), makeZxid(1, 1), makeZxid(3, recordsPerLog));
 
 describe("a log that precedes an epoch change", () => {
   it("is replayed and sent to learners if it is intact", async () => {
     const disk = await writeThreeEpochs();
     expect(await tryRecover(disk)).to.equal("complete");
-    expect(await readHistory(disk)).to.have.lengthOf(3 * recordsPerLog);
+    expect(await readHistory(disk)).to.have.lengthOf(3 * recordsPerLog - 1);
   });
 
   const corruptions: [what: string, change: (bytes: Uint8Array) => Uint8Array, unchained: string][] = [
@@ -247,7 +248,7 @@ describe("a log whose zxids jump", () => {
 
   it("is not sent to a learner across the jump", async () => {
     const storage = openStorage(await writeDataFiles(12, logs));
-    expect(await storage.readHistory(inEpoch(1), inEpoch(13), 1e9, 1e9)).to.equal(null);
+    expect(await readDiff(storage, inEpoch(1), inEpoch(13))).to.equal(null);
   });
 });
 

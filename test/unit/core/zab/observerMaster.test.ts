@@ -51,7 +51,11 @@ class ObserverMasterFixture {
       flushToLearner: () => undefined,
       closeLearner: () => undefined,
       probeLearner: () => undefined,
-      readHistory: (_zxid, _untilZxid, _maxBytes, done) => done(null),
+      openReader: () => ({
+        canServeDiff: (_afterZxid, _untilZxid, _isAnySize, done) => done(false),
+        read: () => expect.fail("unexpected log read"),
+        close: () => undefined,
+      }),
       stream: (handler, chunks, _onChunkRead, done) => {
         for (const chunk of chunks ?? []) handler.out.writeBytes(chunk);
         done();

@@ -15,10 +15,8 @@ import { makeZxid } from "../../../../../protocol/zxidAndHex.ts";
 import type { AvgMinMaxCounter } from "../../../../../src/core/metrics/metricTypes.ts";
 import { ServerMetrics } from "../../../../../src/core/metrics/serverMetrics.ts";
 import { readTxn } from "../../../../../src/core/requests/writes/txnOp.ts";
-import { estimateTxnBytes } from "../../../../../src/core/storage/catchUpReader.ts";
 import { CommittedLog } from "../../../../../src/core/storage/committedLog.ts";
 import type { LearnerHandler } from "../../../../../src/core/zab/leader/learnerHandler.ts";
-import { historyBudgetBytes } from "../../../../../src/core/zab/leader/learnerSyncer.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 import { openAcl } from "../../../../harness/coreClient.ts";
 import {
@@ -387,33 +385,6 @@ describe("Leader", () => {
     expect(proposals).to.deep.equal(missingZxids);
   });
 
-  it("shares one memory budget among all learners that catch up from the on-disk log", () => {
-    const committedLog = new CommittedLog();
-    const loggedTxns = Array.from({ length: 600 }, (_, i) => ({
-      zxid: BigInt(i + 1),
-      data: new Uint8Array(10),
-    }));
-    for (const proposal of loggedTxns) committedLog.add(proposal);
-    const { fixture } = startEstablishedLeader({ committedLog, lastZxid: 600n });
-    fixture.loggedTxns = loggedTxns;
-    fixture.isSlow = true;
-    fixture.maxHistoryBytes.length = 0;
-    const [firstLearner, secondLearner] = [3n, 4n, 5n].map((sid) => {
-      const handler = fixture.connectLearner(sid);
-      fixture.send(handler, PacketType.ACKEPOCH, 52n, AckEpoch.encode({ currentEpoch: 0 }));
-      return handler;
-    });
-    // Each learner needs 50 transactions from disk: zxids 52 to 101. The in-memory committed log starts at
-    // zxid 101.
-    expect(fixture.maxHistoryBytes).to.deep.equal(
-      [0, 50, 100].map((count) => historyBudgetBytes - count * estimateTxnBytes(10)),
-    );
-    fixture.streams.get(firstLearner)?.finish();
-    fixture.leader.learners.onConnectionLost(secondLearner, "closed");
-    fixture.send(fixture.connectLearner(4n), PacketType.ACKEPOCH, 52n, AckEpoch.encode({ currentEpoch: 0 }));
-    expect(fixture.maxHistoryBytes.at(-1)).to.equal(historyBudgetBytes - 50 * estimateTxnBytes(10));
-  });
-
   it("times out a synchronizing learner only after the learner stops reading", () => {
     const { fixture, follower } = startEstablishedLeader();
     fixture.isSlow = true;
@@ -434,7 +405,7 @@ describe("Leader", () => {
     expect(fixture.closedConnections).to.deep.equal(["3: server 3 is silent"]);
   });
 
-  it("does not time out a learner that is still reading queued proposals", () => {
+  it("does not time out a learner that is still reading its backlog", () => {
     const ensemble = startEstablishedLeader();
     const { fixture, follower } = ensemble;
     const thirdLearner = connectSlowLearner(ensemble);
@@ -442,6 +413,7 @@ describe("Leader", () => {
     const data = new Uint8Array(100_000);
     for (const path of ["/a", "/b", "/c"])
       fixture.core.clients[0].send(OpCode.create, { path, data, acl: openAcl, flags: 0 });
+    fixture.core.markLogged(epochZxid + 4n);
     fixture.send(follower, PacketType.ACK, epochZxid + 4n);
     const snapshotStream = fixture.streams.get(thirdLearner);
     fixture.streams.delete(thirdLearner);
@@ -455,9 +427,7 @@ describe("Leader", () => {
     fixture.streams.get(thirdLearner)?.finish();
     const packets = fixture.takePacketSummaries(thirdLearner).filter((text) => !text.startsWith("PING"));
     expect(packets).to.deep.equal([
-      "PROPOSAL 100000002",
-      "PROPOSAL 100000003",
-      "PROPOSAL 100000004",
+      ...[2, 3, 4].flatMap((counter) => [`PROPOSAL 10000000${counter}`, `COMMIT 10000000${counter}`]),
       "NEWLEADER 100000000",
     ]);
   });

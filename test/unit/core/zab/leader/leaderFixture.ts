@@ -13,7 +13,11 @@ import { CommittedLog, type CommittedProposal } from "../../../../../src/core/st
 import { Leader, type LeaderNetwork, type LeaderOptions } from "../../../../../src/core/zab/leader/leader.ts";
 import type { LearnerHandler } from "../../../../../src/core/zab/leader/learnerHandler.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
-import type { LeaderHistory, RoleListener } from "../../../../../src/core/zab/roleInterfaces.ts";
+import type {
+  HistoryReader,
+  LeaderHistory,
+  RoleListener,
+} from "../../../../../src/core/zab/roleInterfaces.ts";
 import { openAcl } from "../../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
 import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
@@ -34,8 +38,10 @@ export class LeaderFixture {
   readonly closeLevels: string[] = [];
   /** Transactions in the on-disk logs. */
   loggedTxns: CommittedProposal[] = [];
-  /** The byte limit passed to each `readHistory` call. */
-  readonly maxHistoryBytes: number[] = [];
+  /** Whether a DIFF from the on-disk logs exceeds snapshotSizeFactor. */
+  isDiffTooLarge = false;
+  openReaderCount = 0;
+  readonly infos: string[] = [];
   /** Learner connections that the leader probed for liveness. */
   readonly probedLearners: LearnerHandler[] = [];
   readonly warnings: string[] = [];
@@ -93,18 +99,14 @@ export class LeaderFixture {
       probeLearner: (handler) => void this.probedLearners.push(handler),
       stopListening: () => undefined,
       writeEpoch: (_kind, _epoch, done) => void this.#pendingDiskOps.push(done),
-      readHistory: (zxid, untilZxid, maxBytes, done) => {
-        this.maxHistoryBytes.push(maxBytes);
-        const txns = this.loggedTxns.filter((txn) => txn.zxid >= zxid && txn.zxid <= untilZxid);
-        this.#pendingDiskOps.push(() => done(txns.length > 0 ? txns : null));
-      },
+      openReader: () => this.#openReader(),
       stream: (handler, chunks, onChunkRead, done) => {
         this.#write(handler, handler.out.detach());
         const finish = (): void => {
           for (const chunk of chunks ?? []) this.#write(handler, chunk);
           done();
         };
-        if (this.isSlow) this.streams.set(handler, { readChunk: onChunkRead, finish });
+        if (this.isSlow) this.streams.set(handler, { readChunk: () => onChunkRead(1_000_000), finish });
         else this.#pendingDiskOps.push(finish);
       },
       onBecomeLeader: () => undefined,
@@ -136,7 +138,23 @@ export class LeaderFixture {
           [, closeReason] = closeMatch;
           this.closeLevels.push(level);
         } else if (level === "warn") this.warnings.push(message);
+        else this.infos.push(message);
       },
+    };
+  }
+
+  #openReader(): HistoryReader {
+    this.openReaderCount++;
+    return {
+      canServeDiff: (afterZxid, _untilZxid, isAnySize, done) => {
+        const isLogged = this.loggedTxns.some(({ zxid }) => zxid === afterZxid);
+        this.#pendingDiskOps.push(() => done(isLogged && (isAnySize || !this.isDiffTooLarge)));
+      },
+      read: (afterZxid, untilZxid, done) => {
+        const txns = this.loggedTxns.filter(({ zxid }) => zxid > afterZxid && zxid <= untilZxid).slice(0, 10);
+        this.#pendingDiskOps.push(() => done(txns.length > 0 ? txns : new Error("the logs have a gap")));
+      },
+      close: () => void this.openReaderCount--,
     };
   }
 

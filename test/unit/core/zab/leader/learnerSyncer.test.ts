@@ -1,33 +1,150 @@
 import { expect } from "chai";
-import { JuteReader } from "../../../../../protocol/jute/reader.ts";
-import { packetTypeName, QuorumPacket } from "../../../../../protocol/records/quorum.ts";
-import { diffChunkBytes, encodeDiffChunks } from "../../../../../src/core/zab/leader/learnerSyncer.ts";
+import { OpCode } from "../../../../../protocol/opcodes.ts";
+import { AckEpoch, PacketType } from "../../../../../protocol/records/quorum.ts";
+import { maxCachedBytes } from "../../../../../src/core/zab/leader/learnerBacklog.ts";
+import type { LearnerHandler } from "../../../../../src/core/zab/leader/learnerHandler.ts";
+import { maxBacklogGrowthBytes } from "../../../../../src/core/zab/leader/learnerSyncer.ts";
+import { epochZxid, openSession, startEstablishedLeader, type LeaderFixture } from "./leaderFixture.ts";
 
-describe("encodeDiffChunks", () => {
-  it("lazily encodes all transactions in chunks of about diffChunkBytes", () => {
-    let generatedCount = 0n;
-    const data = new Uint8Array(diffChunkBytes / 4);
-    function* generateHistory(): Generator<{ zxid: bigint; data: Uint8Array }> {
-      while (generatedCount < 10n) yield { zxid: ++generatedCount, data };
-    }
-    const packets: string[] = [];
-    const chunkLengths: number[] = [];
-    for (const chunk of encodeDiffChunks(generateHistory())) {
-      expect(generatedCount).to.equal(BigInt(Math.min(10, 4 * (chunkLengths.length + 1))));
-      chunkLengths.push(chunk.length);
-      const reader = new JuteReader(chunk);
-      while (reader.remaining > 0) {
-        const { type, zxid } = QuorumPacket.read(reader);
-        packets.push(`${packetTypeName(type)} ${zxid}`);
-      }
-    }
-    expect(chunkLengths).to.have.length(3);
-    expect(Math.max(...chunkLengths)).to.be.lessThan(diffChunkBytes * 1.25);
-    const expected = Array.from({ length: 10 }, (_, i) => [`PROPOSAL ${i + 1}`, `COMMIT ${i + 1}`]);
-    expect(packets).to.deep.equal(expected.flat());
+describe("LearnerSyncer", () => {
+  let fixture: LeaderFixture;
+  let follower: LearnerHandler;
+
+  beforeEach(() => {
+    ({ fixture, follower } = startEstablishedLeader());
+    openSession({ fixture, follower });
   });
 
-  it("yields no chunks for an empty history", () => {
-    expect(Array.from(encodeDiffChunks([]))).to.deep.equal([]);
+  /** Commits writes without completing any pending log read. The first write has counter 2. */
+  function commitWrites(count: number, bytes = 1): void {
+    for (let i = 0; i < count; i++) {
+      fixture.core.clients[0].send(OpCode.setData, { path: "/", data: new Uint8Array(bytes), version: -1 });
+      for (const { type, zxid, data } of fixture.takePackets(follower)) {
+        if (type !== PacketType.PROPOSAL || data === null) continue;
+        fixture.loggedTxns.push({ zxid, data });
+        fixture.core.markLogged(zxid);
+        fixture.leader.learners.handlePacket(follower, {
+          type: PacketType.ACK,
+          zxid,
+          data: null,
+          authinfo: null,
+        });
+      }
+    }
+  }
+
+  /** Connects server 3, and leaves the leader's first log read pending. */
+  function startSync(zxid: bigint): LearnerHandler {
+    const learner = fixture.connectLearner(3n);
+    fixture.takePackets(learner);
+    const data = AckEpoch.encode({ currentEpoch: 0 });
+    fixture.leader.learners.handlePacket(learner, { type: PacketType.ACKEPOCH, zxid, data, authinfo: null });
+    return learner;
+  }
+
+  function startSlowSync(zxid: bigint): LearnerHandler {
+    fixture.isSlow = true;
+    const learner = startSync(zxid);
+    fixture.completeDiskOps();
+    return learner;
+  }
+
+  function finishBatch(learner: LearnerHandler): void {
+    fixture.streams.get(learner)?.finish();
+    fixture.completeDiskOps();
+  }
+
+  /** Returns the type of a sync's first packet, and disconnects the learner before it acknowledges NEWLEADER. */
+  function runInterruptedSync(zxid: bigint): string {
+    fixture.isSlow = false;
+    const learner = startSync(zxid);
+    fixture.completeDiskOps();
+    fixture.leader.learners.onConnectionLost(learner, "closed");
+    return fixture.takePacketSummaries(learner)[0].split(" ")[0];
+  }
+
+  function expectSync(learner: LearnerHandler, kind: string, afterZxid: bigint): void {
+    const [first, ...rest] = fixture.takePacketSummaries(learner);
+    const zxids = fixture.loggedTxns
+      .filter(({ zxid }) => zxid > afterZxid)
+      .map(({ zxid }) => zxid.toString(16));
+    expect([first.split(" ")[0], fixture.closedConnections]).to.deep.equal([kind, []]);
+    expect(rest).to.deep.equal([
+      ...zxids.flatMap((zxid) => [`PROPOSAL ${zxid}`, `COMMIT ${zxid}`]),
+      "NEWLEADER 100000000",
+    ]);
+    expect(fixture.openReaderCount).to.equal(0);
+  }
+
+  it("sends a DIFF although the committed log turns over during a slow log read", () => {
+    commitWrites(600);
+    const learner = startSync(epochZxid + 10n);
+    commitWrites(600);
+    fixture.completeDiskOps();
+    expectSync(learner, "DIFF", epochZxid + 10n);
+  });
+
+  it("serves the writes during a snapshot from the log, with bounded memory", () => {
+    const learner = startSlowSync(0n);
+    commitWrites(100, 500_000);
+    expect(fixture.closedConnections).to.deep.equal([]);
+    expect(learner.out.length + (learner.backlog?.cachedBytes ?? 0)).to.be.at.most(maxCachedBytes);
+    for (let i = 0; i < 20 && learner.phase === "syncing"; i++) {
+      commitWrites(5, 1000);
+      finishBatch(learner);
+    }
+    expectSync(learner, "SNAP", epochZxid + 1n);
+  });
+
+  it("sends a DIFF of any size once to a learner that was dropped while saving its snapshot", () => {
+    fixture.isDiffTooLarge = true;
+    commitWrites(600);
+    expect(runInterruptedSync(epochZxid + 2n)).to.equal("SNAP");
+    expect(runInterruptedSync(epochZxid + 2n), "the snapshot was not saved").to.equal("SNAP");
+    commitWrites(600);
+    expect(runInterruptedSync(epochZxid + 601n)).to.equal("DIFF");
+    expect(runInterruptedSync(epochZxid + 601n)).to.equal("SNAP");
+  });
+
+  it("sends a snapshot after the logs have failed during a DIFF", () => {
+    commitWrites(600);
+    const learner = startSlowSync(epochZxid + 2n);
+    fixture.loggedTxns.length = 1;
+    finishBatch(learner);
+    expect(fixture.closedConnections).to.deep.equal([
+      "3: the logs have a gap; it will receive a snapshot when it reconnects",
+    ]);
+    expect([runInterruptedSync(epochZxid + 2n), fixture.openReaderCount]).to.deep.equal(["SNAP", 0]);
+  });
+
+  it("sends a snapshot to a learner that gave up while the logs were being checked", () => {
+    commitWrites(600);
+    fixture.leader.learners.onConnectionLost(startSync(epochZxid + 2n), "closed");
+    expect([runInterruptedSync(epochZxid + 2n), fixture.openReaderCount]).to.deep.equal(["SNAP", 0]);
+  });
+
+  it("disconnects a learner that keeps falling behind after its snapshot", () => {
+    const learner = startSlowSync(0n);
+    commitWrites(30);
+    const data = new Uint8Array(maxBacklogGrowthBytes / 16);
+    let zxid = epochZxid + 31n;
+    for (const isClosed of [false, true]) {
+      for (let i = 0; i < 17; i++) learner.backlog?.add({ zxid: ++zxid, data }, null);
+      finishBatch(learner);
+      expect(learner.isClosed).to.equal(isClosed);
+    }
+    expect(fixture.closedConnections[0]).to.match(/^3: server 3 is too slow: it fell behind/);
+  });
+
+  it("logs the progress of a long transfer every ten seconds", () => {
+    const learner = startSlowSync(0n);
+    commitWrites(1);
+    for (let i = 0; i < 25; i++) {
+      fixture.clock.monotonicMs += 1000;
+      fixture.streams.get(learner)?.readChunk();
+    }
+    expect(fixture.infos.filter((line) => line.startsWith("still"))).to.deep.equal(
+      [10, 20].map((size) => `still syncing server 3: sent ${size}.0 MB, at 0x100000001 of 0x100000002`),
+    );
   });
 });

@@ -3,6 +3,8 @@ import fc from "fast-check";
 import { CommittedLog, type CommittedProposal } from "../../../../../src/core/storage/committedLog.ts";
 import { planSync, type SyncPlanInput } from "../../../../../src/core/zab/leader/learnerSyncer.ts";
 
+type History = Omit<SyncPlanInput, "checkedZxid"> & { readonly diskZxids: readonly bigint[] };
+
 const emptyData = new Uint8Array(0);
 
 /** Builds a zxid from an epoch and a counter. */
@@ -26,23 +28,23 @@ function createHistory(
     lastProcessed: lastProcessedZxid = zxids.at(-1) ?? 0n,
     forceSnapshot = false,
   } = {},
-): SyncPlanInput {
+): History {
   const committedLog = new CommittedLog();
   for (const proposal of createProposals(...zxids.slice(zxids.length - inMemory))) committedLog.add(proposal);
   return {
     lastProcessedZxid,
     committedLog,
     forceSnapshot,
-    readFromDisk: (zxid) => {
-      const startIndex = zxids.findLastIndex((candidate) => candidate <= zxid);
-      return !hasDiskLog || startIndex < 0 ? null : createProposals(...zxids.slice(startIndex));
-    },
+    diskZxids: hasDiskLog ? zxids : [],
   };
 }
 
-function summarizePlan(peerZxid: bigint, history: SyncPlanInput): [string, bigint, bigint[]] {
-  const { kind, zxid, proposals } = planSync(peerZxid, history);
-  return [kind, zxid, proposals.map((proposal) => proposal.zxid)];
+function summarizePlan(peerZxid: bigint, history: History): [string, bigint, bigint[]] {
+  const { diskZxids, committedLog, lastProcessedZxid } = history;
+  const checkedZxid = diskZxids.includes(peerZxid) ? (committedLog.minZxid ?? lastProcessedZxid) : null;
+  const plan = planSync(peerZxid, { ...history, checkedZxid });
+  const loggedZxids = diskZxids.filter((zxid) => zxid > plan.startZxid && zxid <= plan.loggedZxid);
+  return [plan.kind, plan.zxid, [...loggedZxids, ...plan.proposals.map(({ zxid }) => zxid)]];
 }
 
 const epoch1Zxids = [1, 2, 3, 4, 5].map((counter) => toZxid(1, counter));
@@ -127,11 +129,6 @@ describe("planSync", () => {
     expect(
       summarizePlan(toZxid(1, 1), createHistory(epoch1Zxids, { inMemory: 2, disk: false })),
     ).to.deep.equal(["SNAP", toZxid(1, 5), []]);
-    const historyWithGap = {
-      ...createHistory(epoch1Zxids, { inMemory: 2 }),
-      readFromDisk: () => createProposals(toZxid(1, 1), toZxid(1, 2)),
-    };
-    expect(summarizePlan(toZxid(1, 1), historyWithGap)).to.deep.equal(["SNAP", toZxid(1, 5), []]);
   });
 
   it("returns SNAP for an empty learner if the on-disk logs are unavailable", () => {
@@ -177,13 +174,13 @@ describe("planSync", () => {
             inMemory: Math.min(inMemory, leaderZxids.length),
             disk: hasDiskLog,
           });
-          const plan = planSync(learnerZxids.at(-1) ?? 0n, history);
+          const [kind, planZxid, sentZxids] = summarizePlan(learnerZxids.at(-1) ?? 0n, history);
           const baseZxids =
-            plan.kind === "SNAP"
+            kind === "SNAP"
               ? leaderZxids
-              : learnerZxids.filter((zxid) => plan.kind === "DIFF" || zxid <= plan.zxid);
-          expect([...baseZxids, ...plan.proposals.map(({ zxid }) => zxid)]).to.deep.equal(leaderZxids);
-          expect(plan.syncedZxid).to.equal(leaderZxids.at(-1) ?? 0n);
+              : learnerZxids.filter((zxid) => kind === "DIFF" || zxid <= planZxid);
+          expect([...baseZxids, ...sentZxids]).to.deep.equal(leaderZxids);
+          expect(planZxid).to.equal(leaderZxids.at(-1) ?? 0n);
         },
       ),
       { numRuns: 2000 },

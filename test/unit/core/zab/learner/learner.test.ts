@@ -25,6 +25,7 @@ function createLearner(
     writeEpoch: (_kind, _epoch, callback) => pendingDiskOps.push(callback),
     truncate: (_zxid, callback) => pendingDiskOps.push(() => callback(true)),
     receiveSnapshot: (_zxid, callback) => pendingDiskOps.push(callback),
+    applyToSnapshot: failIfCalled,
     saveSnapshot: (_zxid, _committedTxns, callback) => pendingDiskOps.push(callback),
     logAndApply: (committedTxns, callback) => {
       for (const txn of committedTxns) append(txn);

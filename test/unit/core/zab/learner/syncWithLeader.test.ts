@@ -11,6 +11,7 @@ import {
 import { getEpoch, makeZxid } from "../../../../../protocol/zxidAndHex.ts";
 import {
   LearnerSync,
+  maxCommittedBytes,
   maxQueuedBytes,
   type LearnerState,
 } from "../../../../../src/core/zab/learner/syncWithLeader.ts";
@@ -44,6 +45,7 @@ class TestLearner {
         writeEpoch: (kind, epoch, done) => startDiskOp(`disk: ${kind}Epoch ${epoch}`, done),
         truncate: (zxid, done) => startDiskOp(`disk: truncate ${toHex(zxid)}`, () => done(true)),
         receiveSnapshot: (zxid, done) => startDiskOp(`load snapshot ${toHex(zxid)}`, done),
+        applyToSnapshot: (committedTxns) => this.actions.push(`apply ${formatZxids(committedTxns)}`),
         saveSnapshot: (zxid, committedTxns, done) =>
           startDiskOp(`disk: ${formatZxids(committedTxns)} applied, snapshot ${toHex(zxid)}`, done),
         logAndApply: (committedTxns, done) => startDiskOp(`disk: log ${formatZxids(committedTxns)}`, done),
@@ -637,5 +639,54 @@ describe("LearnerSync", () => {
       .deliverAndSettle(PacketType.SNAP, makeZxid(1, 9));
     savedLearner.deliverAndSettle(PacketType.NEWLEADER, makeZxid(2, 0)).sync.onConnectionLost("gone");
     expect(savedLearner.takeActions().at(-1)).to.equal("fail: gone");
+  });
+});
+
+describe("LearnerSync with a long backlog", () => {
+  /** Delivers committed transactions, two of which fill the buffer. */
+  function deliverTxns(learner: TestLearner, ...counters: number[]): string[] {
+    for (const counter of counters)
+      learner.deliverAndSettle(
+        PacketType.INFORM,
+        makeZxid(1, counter),
+        new Uint8Array(maxCommittedBytes / 2),
+      );
+    return learner.takeActions();
+  }
+
+  const startDiff = (state: Partial<LearnerState> = {}): TestLearner =>
+    new TestLearner(state).completeDiscovery().deliver(PacketType.DIFF, makeZxid(1, 9));
+
+  it("logs a DIFF as it arrives, and writes the current epoch only after NEWLEADER", () => {
+    const learner = startDiff();
+    expect(deliverTxns(learner, 3, 4, 5, 6)).to.deep.equal([
+      "disk: log 100000003,100000004",
+      "disk: log 100000005,100000006",
+    ]);
+    learner.deliverAndSettle(PacketType.NEWLEADER, makeZxid(2, 0));
+    expect(learner.takeActions()).to.deep.equal(["disk: currentEpoch 2", "ACK 200000000"]);
+    expect(learner.sync.lastLoggedZxid).to.equal(makeZxid(1, 6));
+  });
+
+  it("applies the transactions after a snapshot as they arrive", () => {
+    const learner = new TestLearner().completeDiscovery().deliverAndSettle(PacketType.SNAP, makeZxid(1, 2));
+    expect(deliverTxns(learner, 3, 4, 5, 6).slice(1)).to.deep.equal([
+      "apply 100000003",
+      "apply 100000004,100000005",
+    ]);
+    learner.deliverAndSettle(PacketType.NEWLEADER, makeZxid(2, 0));
+    expect(learner.takeActions()[0]).to.equal("disk: 100000006 applied, snapshot 100000006");
+  });
+
+  it("logs nothing ahead of its stored configuration", () => {
+    const reconfig = encodeReconfigTxn(makeZxid(1, 3), "server.1=a:1:2\nserver.2=b:1:2\nversion=100000003");
+    const countLogWrites = (configCounter: number, leaderEpoch: number): number => {
+      const leader = { currentEpoch: leaderEpoch, lastZxid: makeZxid(1, 9) };
+      const learner = startDiff({ configVersion: makeZxid(1, configCounter), leader });
+      return deliverTxns(learner.deliver(PacketType.INFORM, makeZxid(1, 3), reconfig), 4, 5).length;
+    };
+    expect(countLogWrites(3, 2)).to.equal(1);
+    expect(countLogWrites(0, 2), "an unknown reconfig").to.equal(0);
+    expect(countLogWrites(3, 1), "a leader that is not established").to.equal(0);
   });
 });
