@@ -60,6 +60,13 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
   "zab/peer/learnerManager.ts": { failuresBeforeBackoff: [1] },
 };
 
+/** Limits that must be small at the same time for learners to catch up from the log. */
+const catchUpConstants: ConstantOverrides = new Map([
+  ["storage/committedLog.ts:minCommitLogCount", 8],
+  ["zab/leader/learnerBacklog.ts:maxCachedBytes", 300],
+  ["zab/learner/syncWithLeader.ts:maxCommittedBytes", 1000],
+]);
+
 /**
  * Key of the zxid counter limit. Reaching the limit forces a leader election, so the reduced limit applies
  * only while faults are being injected.
@@ -80,8 +87,8 @@ export type ConstantOverrides = ReadonlyMap<string, number>;
 declare const coreConstants: { key: string; original: number; set(value: number): void }[] | undefined;
 
 export function sampleConstants(sampler: SettingSampler): ConstantOverrides {
-  const constants = new Map<string, number>();
-  if (typeof coreConstants === "undefined") return constants;
+  if (typeof coreConstants === "undefined") return new Map();
+  const constants = new Map(sampler.pickFlag("catchUpFromLog", false) ? catchUpConstants : []);
   const knownKeys = new Set(coreConstants.map(({ key }) => key));
   for (const [file, valuesByName] of Object.entries(reducedConstantValues))
     for (const [name, values] of Object.entries(valuesByName)) {
