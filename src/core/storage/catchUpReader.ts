@@ -26,7 +26,7 @@ interface LogPosition {
   offset: number;
   /** The highest zxid read so far, or -1. */
   lastZxid: bigint;
-  /** Whether transactions may be missing after `lastZxid`. Zxids do not reveal that at the end of an epoch. */
+  /** Whether transactions may be missing after `lastZxid`. Zxids hide a gap at the end of an epoch. */
   hasPossibleGap: boolean;
 }
 
@@ -78,7 +78,7 @@ export class CatchUpReader {
     let bytes = 0;
     let zxid = afterZxid;
     while (zxid < untilZxid && bytes <= maxBytes) {
-      // Check earlier epochs to their end. Before a gap, they can hold transactions that were never committed.
+      // Check earlier epochs to their end. Before a gap, they can hold uncommitted transactions.
       if (bytes > maxCheckedBytes && getEpoch(zxid) === getEpoch(untilZxid)) break;
       if (zxid === afterZxid && this.#position !== null) start = { ...this.#position };
       const txns = await this.#readBatch(zxid, untilZxid);
@@ -152,7 +152,7 @@ export class CatchUpReader {
     return txns;
   }
 
-  /** Returns whether `zxid`, the record at `position`, directly follows `sentZxid` in this server's history. */
+  /** Returns whether `zxid`, the record at `position`, directly follows `sentZxid` in the history. */
   #isSuccessor({ lastZxid, hasPossibleGap }: LogPosition, sentZxid: bigint, zxid: bigint): boolean {
     if (zxid === sentZxid + 1n) return true;
     // A learner at the start of an epoch has every transaction of the earlier epochs.

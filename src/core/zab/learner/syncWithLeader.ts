@@ -535,8 +535,8 @@ export class LearnerSync {
     // Leave a transaction for `saveSnapshot`, which checks the digest of the last one.
     if (this.hasSnapshot)
       return this.#history.applyToSnapshot(buffer.takeCommitted(buffer.committedCount - 1));
-    // The log must not get ahead of the stored configuration, which may be incomplete until NEWLEADER. The vote
-    // of a leader that is not established lacks the configuration that the leader is about to activate.
+    // The log must not get ahead of the stored configuration, which may be incomplete until NEWLEADER. The
+    // vote of a leader that is not established lacks the configuration that it is about to activate.
     const canInheritConfig = this.#configVersion !== 0n && this.#state.leader.currentEpoch !== this.#epoch;
     if (canInheritConfig || buffer.configVersion > this.#configVersion) return;
     const { committedZxid } = buffer;

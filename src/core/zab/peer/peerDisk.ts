@@ -22,7 +22,7 @@ const snapshotSignature = "BenWasHere";
 const maxFinalSnapshotNodes = 250_000;
 const maxFinalSnapshotBytes = 64 * 1024 * 1024;
 
-/** Bytes of transactions sent to a learner per event-loop iteration. They must outpace the clients' writes. */
+/** Bytes of transactions sent to a learner per event-loop iteration. They must outpace new writes. */
 const maxBurstBytes = 4 * 1024 * 1024;
 
 export interface PeerDiskOptions {

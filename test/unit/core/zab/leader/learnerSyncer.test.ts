@@ -54,7 +54,7 @@ describe("LearnerSyncer", () => {
     fixture.completeDiskOps();
   }
 
-  /** Returns the type of a sync's first packet, and disconnects the learner before it acknowledges NEWLEADER. */
+  /** Returns the type of a sync's first packet, and disconnects the learner before its first ACK. */
   function runInterruptedSync(zxid: bigint): string {
     fixture.isSlow = false;
     const learner = startSync(zxid);
