@@ -181,6 +181,9 @@ export class CatchUpReader {
     // If another process has purged the previous log, it may also have purged logs in between.
     const isSuspect = isTorn || index === 0 || previous.hasPossibleGap || previous.offset === logHeaderBytes;
     position.hasPossibleGap = previousZxid === null ? isSuspect : previousZxid > position.lastZxid;
+    // If the header links the two logs, this server took any snapshot at the start of the epoch itself.
+    if (previousZxid === position.lastZxid)
+      this.#snapshotZxids = this.#snapshotZxids.filter((zxid) => zxid !== position.log.zxid - 1n);
     return true;
   }
 

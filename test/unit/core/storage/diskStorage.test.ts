@@ -377,6 +377,22 @@ describe("DiskStorage", () => {
     expect(await readDiff(storage, epochZxid + 1n, epochZxid + 2n)).to.deep.equal([epochZxid + 2n]);
   });
 
+  it("returns history across a snapshot at the start of an epoch only if this server took it", async () => {
+    const epochZxid = 1n << 32n;
+    for (const isFromLeader of [false, true]) {
+      const { storage, append, model } = await createFixture();
+      for (const zxid of [1n, 2n]) append(zxid);
+      await storage.drain();
+      await storage.takeSnapshot(Object.assign(new ModelSnapshotSource(model), { zxid: epochZxid }));
+      if (isFromLeader) await storage.truncateAfter(epochZxid);
+      append(epochZxid + 1n);
+      await storage.close();
+      expect(await readDiff(storage, 2n, epochZxid + 1n)).to.deep.equal(
+        isFromLeader ? null : [epochZxid + 1n],
+      );
+    }
+  });
+
   it("returns no history for a learner whose last transaction was never committed", async () => {
     const { storage, append } = await createFixture();
     const epochZxid = 1n << 32n;
