@@ -160,6 +160,7 @@ if is_selected availability; then
   run_check npm run --silent compat:silent-leader -- --seconds "$(scale 600)"
 fi
 is_selected heavy && run_check npx tsx compat/faults/data-directories/largeTree.ts
+is_selected heavy && run_check npx tsx compat/faults/ensemble/rollingRestart.ts
 is_selected heavy && run_check npx tsx --max-old-space-size=4096 bench/tableSizeLimit.ts
 is_selected heavy && run_check npx tsx bench/soak.ts
 read -r passed failed < <(awk '{ p += $1; f += $2 } END { print p + 0, f + 0 }' "$counts")
