@@ -107,7 +107,8 @@ export interface HistoryReader {
     isAnySize: boolean,
     done: (canServe: boolean) => void,
   ): void;
-  read(afterZxid: bigint, untilZxid: bigint, done: (result: readonly ProposedTxn[] | Error) => void): void;
+  /** The result is the next batch, or the reason why it cannot be read. */
+  read(afterZxid: bigint, untilZxid: bigint, done: (result: readonly ProposedTxn[] | string) => void): void;
   /** May be called while a call is pending, whose result must then be ignored. */
   close(): void;
 }

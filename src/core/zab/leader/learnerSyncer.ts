@@ -256,9 +256,9 @@ export class LearnerSyncer {
     reader.read(range.afterZxid, range.untilZxid, (result) => {
       if (learner.isClosed) return;
       this.#onProgress(transfer, 0);
-      if (!(result instanceof Error)) return send(Infinity, result);
+      if (typeof result !== "string") return send(Infinity, result);
       this.#setRetryKind(learner, "SNAP");
-      this.#learners.disconnect(learner, `${result.message}; it will receive a snapshot when it reconnects`);
+      this.#learners.disconnect(learner, `${result}; it will receive a snapshot when it reconnects`);
     });
   }
 

@@ -1,4 +1,4 @@
-import { getErrorMessage, toError } from "../../../util/errorInspection.ts";
+import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import { checkRepairable, recordRepair } from "../../storage/automaticRepair.ts";
 import { isCorruptionError } from "../../storage/errors.ts";
@@ -164,7 +164,7 @@ export class PeerDisk {
         deliver(reader.canServeDiff(afterZxid, untilZxid, sizeFactor).catch(onCheckError), done);
       },
       read: (afterZxid, untilZxid, done) => {
-        if (!isClosed) deliver(reader.read(afterZxid, untilZxid).catch(toError), done);
+        if (!isClosed) deliver(reader.read(afterZxid, untilZxid).catch(getErrorMessage), done);
       },
       close: () => {
         isClosed = true;

@@ -152,7 +152,7 @@ export class LeaderFixture {
       },
       read: (afterZxid, untilZxid, done) => {
         const txns = this.loggedTxns.filter(({ zxid }) => zxid > afterZxid && zxid <= untilZxid).slice(0, 10);
-        this.#pendingDiskOps.push(() => done(txns.length > 0 ? txns : new Error("the logs have a gap")));
+        this.#pendingDiskOps.push(() => done(txns.length > 0 ? txns : "the logs have a gap"));
       },
       close: () => void this.openReaderCount--,
     };
