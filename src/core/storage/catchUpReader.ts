@@ -1,5 +1,6 @@
 import { formatHex, getCounter, getEpoch } from "../../../protocol/zxidAndHex.ts";
 import type { CommittedProposal } from "./committedLog.ts";
+import { parseLogName, parseSnapshotName } from "./fileNames.ts";
 import { wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
 import { findDataFiles, listExistingDir, type LogFile, type StorageDirs } from "./findDataFiles.ts";
 import { isZeroFilled, logHeaderBytes, parseRecord } from "./logFormat.ts";
@@ -172,7 +173,9 @@ export class CatchUpReader {
   }
 
   async #openNextLog(previous: LogPosition, isTorn: boolean): Promise<boolean> {
-    const logs = await this.#listLogs();
+    const logs = await this.#listLogs(
+      previous.lastZxid < previous.log.zxid ? previous.lastZxid : previous.log.zxid,
+    );
     const index = logs.findIndex(({ zxid }) => zxid > previous.log.zxid);
     if (index < 0) return false;
     const position = { ...previous, log: logs[index], offset: logHeaderBytes };
@@ -187,8 +190,15 @@ export class CatchUpReader {
     return true;
   }
 
-  async #listLogs(): Promise<readonly LogFile[]> {
-    const { logs, snapshots } = await findDataFiles(this.#fileSystem, this.#options.dirs, false);
+  /** May omit the files before `minZxid`, of which there can be thousands. */
+  async #listLogs(minZxid = 0n): Promise<readonly LogFile[]> {
+    const isNeeded = (name: string): boolean =>
+      (parseLogName(name) ?? parseSnapshotName(name)?.zxid ?? minZxid) >= minZxid;
+    const fileSystem: FileSystem = {
+      ...this.#fileSystem,
+      list: (dir) => this.#fileSystem.list(dir, isNeeded),
+    };
+    const { logs, snapshots } = await findDataFiles(fileSystem, this.#options.dirs, false);
     this.#snapshotZxids = snapshots.map(({ zxid }) => zxid);
     return logs;
   }

@@ -333,6 +333,25 @@ describe("DiskStorage", () => {
       expect((await listFileNames(disk)).filter((name) => name.startsWith("log.")).length).to.be.above(2);
     });
 
+  it("inspects no old file when a sync moves to the next log", async () => {
+    const { storage, append, disk } = await createFixture();
+    for (let zxid = 1n; zxid <= 5n; zxid++) {
+      append(zxid);
+      await storage.drain();
+    }
+    const reader = storage.openCatchUpReader(2n);
+    await readZxids(reader, 2n, 3n);
+    const list = disk.list.bind(disk);
+    const inspectedNames = new Set<string>();
+    disk.list = async (directory, isNeeded = (_name: string): boolean => true) => {
+      const entries = ((await list(directory)) ?? []).filter(({ name }) => isNeeded(name));
+      for (const { name } of entries) inspectedNames.add(name);
+      return entries;
+    };
+    expect(await readZxids(reader, 3n, 5n)).to.deep.equal([4n, 5n]);
+    expect([...inspectedNames]).to.have.members(["log.3", "log.4", "log.5"]);
+  });
+
   it("reads a long backlog in bounded batches", async () => {
     const { storage } = await createFixture();
     for (let zxid = 1n; zxid <= 12n; zxid++) storage.append(zxid, createTxnBody(zxid, 1, 1_000_000, 1));
