@@ -1,13 +1,16 @@
-// The load generator of ordinaryClients.ts. Each server gets its own generator process, so that the open file
+// The load generator of loadComparison.ts. Each server gets its own generator process, so that the open file
 // limit and the garbage collector apply to one server's connections only.
 import { LatencyHistogram, LoadClient, type Address } from "../src/cli/bench/loadClient.ts";
 import { LoadRun } from "../src/cli/bench/loadRun.ts";
-import type { Workload } from "../src/cli/bench/workloads.ts";
+import { isWorkload, type Workload } from "../src/cli/bench/workloads.ts";
+import { startHeavyWorkload, type HeavyWorkload } from "./heavyWorkloads.ts";
 import { startServiceDiscovery } from "./serviceDiscovery.ts";
 
 /** The first message to the generator. Each later message is the duration of a measurement, in seconds. */
 export interface GeneratorSpec {
-  readonly workload: Workload | "sessions" | "discovery";
+  readonly workload: Workload | HeavyWorkload | "sessions" | "discovery";
+  /** The size of the values in a heavy workload. */
+  readonly bytes?: number;
   readonly connections: number;
   readonly servers: readonly Address[];
   /** The parent znode for the workload. It must not exist yet. */
@@ -25,7 +28,7 @@ export interface GeneratorResult {
 }
 
 /** Applies the load for the given time, and returns the latency of each completed operation. */
-type Measure = (seconds: number) => Promise<LatencyHistogram>;
+export type Measure = (seconds: number) => Promise<LatencyHistogram>;
 
 async function churnSessions(
   server: Address,
@@ -45,9 +48,11 @@ async function churnSessions(
   return latencies;
 }
 
-async function prepare({ workload, connections, servers, root }: GeneratorSpec): Promise<Measure> {
+async function prepare(spec: GeneratorSpec): Promise<Measure> {
+  const { workload, connections, servers, root } = spec;
   if (workload === "sessions") return (seconds) => churnSessions(servers[0], connections, seconds);
   if (workload === "discovery") return startServiceDiscovery(servers[0], root, connections);
+  if (!isWorkload(workload)) return startHeavyWorkload(workload, spec);
   const run = await LoadRun.start({ servers, connections, outstanding: 1, bytes: 100, root, seconds: 0 });
   return async (seconds) => (await run.measure(workload, seconds)).latencies;
 }

@@ -1,0 +1,258 @@
+// Runs the rows of ordinaryClients.ts and heavy.ts. Alternates between the servers, and prints the median of
+// the rounds. Arguments select rows by name. The options are:
+//
+//   [--seconds 3] [--rounds 5] [--warm-up 5] [--scale 10] [--slow-ms 4]
+//   [--servers zabra,apache,floor,previous]
+//
+// - --scale multiplies the number of connections, up to what the open file limit allows.
+// - --slow-ms adds a delay to every disk sync of a standalone server.
+import { execFileSync, fork, type ChildProcess } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import type { Address } from "../src/cli/bench/loadClient.ts";
+import { reportConditionsOnExit } from "./conditions.ts";
+import type { GeneratorResult, GeneratorSpec } from "./loadGenerator.ts";
+import {
+  createBenchDir,
+  createBenchEnsemble,
+  getCpuSeconds,
+  getMemoryMb,
+  longSessionSettings,
+  parseServerNames,
+  startBenchServer,
+  waitUntilIdle,
+  type BenchServer,
+  type ServerName,
+} from "./servers.ts";
+import { createSlowDiskPrefix } from "./slowDisk.ts";
+import { median, printTable } from "./table.ts";
+
+reportConditionsOnExit();
+// The launcher's default JVM flags favor startup time over throughput. The heap must hold all created znodes.
+process.env["APACHE_JVM"] ??= "-Xmx2g";
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    seconds: { type: "string", default: "3" },
+    rounds: { type: "string", default: "5" },
+    "warm-up": { type: "string", default: "5" },
+    scale: { type: "string", default: "1" },
+    "slow-ms": { type: "string", default: "0" },
+    servers: { type: "string", default: "zabra,apache" },
+  },
+});
+const serverNames = parseServerNames(values.servers);
+const warmUpSeconds = Number(values["warm-up"]);
+/** Three JVMs that share the cores need longer to finish JIT compilation. */
+const ensembleWarmUpFactor = 3;
+/** How long the background load runs before and after the newcomers. */
+const rampSeconds = 0.7;
+const reservedDescriptors = 1000;
+const maxConnections =
+  (Number(execFileSync("sh", ["-c", "ulimit -n"], { encoding: "utf8" })) || Infinity) - reservedDescriptors;
+
+export interface Row extends Pick<GeneratorSpec, "workload" | "connections" | "bytes"> {
+  readonly name: string;
+  /** If set, this many clients open and close sessions during the workload, and only they are measured. */
+  readonly newcomers?: number;
+}
+
+function selectRows(rows: readonly Row[]): Row[] {
+  return rows
+    .filter(({ name }) => positionals.length === 0 || positionals.includes(name))
+    .map((row) => ({
+      ...row,
+      connections: Math.min(row.connections * Number(values.scale), maxConnections),
+    }));
+}
+
+/** A standalone server or an ensemble under test. */
+interface Candidate {
+  readonly name: ServerName;
+  readonly servers: readonly Address[];
+  readonly pids: readonly number[];
+}
+
+interface Measurement extends GeneratorResult {
+  /** Server CPU time per operation, in microseconds. */
+  readonly cpuUs: number;
+  /** Peak resident memory of the servers since they started. */
+  readonly peakMb: number;
+}
+
+/** Sends a message to a generator and resolves with its response. Rejects if the generator exits. */
+function callGenerator<Response>(
+  generator: ChildProcess,
+  message: GeneratorSpec | number,
+): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    const onExit = (): void => reject(new Error("the load generator failed"));
+    generator.once("exit", onExit).once("message", (response) => {
+      generator.off("exit", onExit);
+      resolve(response as Response);
+    });
+    generator.send(message);
+  });
+}
+
+const details: (string | number)[][] = [
+  [
+    "workload",
+    "server",
+    "ops/s",
+    "min",
+    "max",
+    "p50 ms",
+    "p99 ms",
+    "max ms",
+    "CPU µs",
+    "peak MB",
+    "generator %",
+  ],
+];
+const ratios = [["Zabra relative to", "server", "ops/s", "p50", "p99", "CPU"]];
+
+function recordResults(label: string, results: ReadonlyMap<ServerName, readonly Measurement[]>): void {
+  const getAll = (name: ServerName, field: keyof Measurement): number[] =>
+    (results.get(name) ?? []).map((measurement) => measurement[field]);
+  const getMedian = (name: ServerName, field: keyof Measurement): number => median(getAll(name, field));
+  for (const name of results.keys()) {
+    details.push([
+      label,
+      name,
+      getMedian(name, "perSecond"),
+      Math.min(...getAll(name, "perSecond")),
+      Math.max(...getAll(name, "perSecond")),
+      getMedian(name, "p50Ms"),
+      getMedian(name, "p99Ms"),
+      Math.max(...getAll(name, "maxMs")),
+      getMedian(name, "cpuUs"),
+      Math.max(...getAll(name, "peakMb")),
+      getMedian(name, "generatorCpu") * 100,
+    ]);
+    if (name === "zabra" || !results.has("zabra")) continue;
+    const fields = ["perSecond", "p50Ms", "p99Ms", "cpuUs"] as const;
+    ratios.push([
+      label,
+      name,
+      ...fields.map((field) => (getMedian("zabra", field) / getMedian(name, field)).toFixed(2)),
+    ]);
+  }
+}
+
+/** The generator processes for one row and one candidate. */
+interface Load {
+  measure(seconds: number): Promise<GeneratorResult>;
+  stop(): void;
+}
+
+async function startGenerator(spec: GeneratorSpec): Promise<Load> {
+  const generator = fork(new URL("loadGenerator.ts", import.meta.url));
+  await callGenerator(generator, spec);
+  return { measure: (seconds) => callGenerator(generator, seconds), stop: () => generator.disconnect() };
+}
+
+async function startLoad({ name, newcomers, ...spec }: Row, servers: readonly Address[]): Promise<Load> {
+  const root = `/${name}`;
+  const load = await startGenerator({ ...spec, servers, root });
+  if (newcomers === undefined) return load;
+  // A separate process, because the busy generator would delay the newcomers more than the server does.
+  const sessions = await startGenerator({ workload: "sessions", connections: newcomers, servers, root });
+  return {
+    measure: async (seconds) => {
+      const [, result] = await Promise.all([
+        load.measure(seconds + 2 * rampSeconds),
+        sleep(rampSeconds * 1000).then(() => sessions.measure(seconds)),
+      ]);
+      return result;
+    },
+    stop: () => {
+      load.stop();
+      sessions.stop();
+    },
+  };
+}
+
+async function measureRow(row: Row, candidates: readonly Candidate[], warmUpFactor = 1): Promise<void> {
+  const allPids = candidates.flatMap(({ pids }) => pids);
+  const trials: (Candidate & { readonly load: Load; readonly results: Measurement[] })[] = [];
+  for (const candidate of candidates) {
+    const load = await startLoad(row, candidate.servers);
+    await load.measure(warmUpSeconds * warmUpFactor);
+    trials.push({ ...candidate, load, results: [] });
+  }
+  for (let round = 0; round < Number(values.rounds); round++) {
+    for (const { load, pids, results } of round % 2 === 0 ? trials : trials.toReversed()) {
+      await waitUntilIdle(allPids);
+      const getServerCpuSeconds = (): number => pids.reduce((sum, pid) => sum + getCpuSeconds(pid), 0);
+      const cpuBefore = getServerCpuSeconds();
+      const result = await load.measure(Number(values.seconds));
+      results.push({
+        ...result,
+        cpuUs: ((getServerCpuSeconds() - cpuBefore) * 1e6) / result.operations,
+        peakMb: pids.reduce((sum, pid) => sum + getMemoryMb(pid, "VmHWM"), 0),
+      });
+    }
+  }
+  for (const { load } of trials) load.stop();
+  await waitUntilIdle(allPids);
+  const label = `${row.name}, ${row.connections.toLocaleString("en")} connections`;
+  recordResults(label, new Map(trials.map(({ name, results }) => [name, results])));
+  process.stderr.write(`${label} done\n`);
+}
+
+export async function measureStandaloneServers(
+  allRows: readonly Row[],
+  { hasTls = false } = {},
+): Promise<void> {
+  const rows = selectRows(allRows);
+  if (rows.length === 0) return;
+  const started: { name: ServerName; server: BenchServer }[] = [];
+  for (const name of serverNames) {
+    const dir = createBenchDir();
+    // With its default backlog of 50, ZooKeeper would drop connection attempts, which then wait for a second.
+    const settings = { ...longSessionSettings, clientPortListenBacklog: "4096" };
+    const prefix = values["slow-ms"] === "0" ? [] : createSlowDiskPrefix(values["slow-ms"], dir);
+    started.push({ name, server: await startBenchServer(name, { dir, settings, prefix, hasTls }) });
+  }
+  const candidates = started.map(({ name, server }) => ({
+    name,
+    servers: [server.address],
+    pids: [server.pid],
+  }));
+  // The baseline server has no tree, so it cannot serve the service discovery workload.
+  for (const row of rows)
+    await measureRow(
+      row,
+      candidates.filter(({ name }) => name !== "floor" || row.workload !== "discovery"),
+    );
+  for (const { server } of started) {
+    await server.destroy();
+  }
+}
+
+/** Starts an ensemble for each server, and measures all ensembles once the last one has a leader. */
+export async function measureEnsembles(
+  allRows: readonly Row[],
+  candidates: readonly Candidate[] = [],
+): Promise<void> {
+  const rows = selectRows(allRows);
+  const name = serverNames.filter((kind) => kind === "zabra" || kind === "apache").at(candidates.length);
+  if (name === undefined || rows.length === 0) {
+    for (const row of rows) await measureRow(row, candidates, ensembleWarmUpFactor);
+    return;
+  }
+  await using ensemble = await createBenchEnsemble(name, longSessionSettings);
+  await ensemble.start();
+  const { members } = ensemble;
+  const servers = members.map(({ port }) => ({ host: "127.0.0.1", port }));
+  const pids = members.map(({ pid }) => pid);
+  await measureEnsembles(allRows, [...candidates, { name, servers, pids }]);
+}
+
+export function printResults(): void {
+  printTable(details);
+  process.stdout.write("\n");
+  printTable(ratios);
+}
