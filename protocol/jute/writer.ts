@@ -1,4 +1,5 @@
 import { copyBytes, copyRange, maxWordwiseCopyBytes } from "../copyBytes.ts";
+import { canShare, minSharedBytes } from "../immutableBytes.ts";
 import { isLittleEndian, longScratch, longScratchWords, lowWordIndex, highWordIndex } from "../zxidAndHex.ts";
 import { writeCachedString } from "./stringCache.ts";
 import { allocateUninitialized, encodeString, type Bytes } from "./strings.ts";
@@ -9,6 +10,12 @@ const emptyView = new DataView(emptyBuffer.buffer, 0, 0);
 /** Minimum size of the first buffer that a zero-capacity writer allocates. */
 const initialCapacity = 256;
 
+/** A large value that belongs at `offset` in a writer's buffer. */
+interface SharedValue {
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
 /**
  * Writes jute primitive types into a growable buffer. `beginFrame` and `endFrame` fill in a length prefix
  * after the content is written, so a frame is written once and never copied. Buffers are not zeroed, but only
@@ -17,6 +24,14 @@ const initialCapacity = 256;
 export class JuteWriter {
   /** Number of bytes written so far, which is also the position of the next byte. */
   length = 0;
+  /**
+   * If positive, immutable values of at least this size are referenced instead of copied. `length`,
+   * `view` and `chunk` then omit those values, so the owner must use `takeParts`, `copy` or `detach`.
+   */
+  shareFromBytes = 0;
+  /** Total size of the referenced values. */
+  sharedBytes = 0;
+  #sharedValues: SharedValue[] | null = null;
   #bytes: Bytes;
   /** The underlying ArrayBuffer, cached because it is accessed frequently. */
   #buffer: ArrayBufferLike;
@@ -63,6 +78,37 @@ export class JuteWriter {
   /** Discards the written bytes but keeps the buffer. */
   clear(): void {
     this.length = 0;
+    this.sharedBytes = 0;
+    this.#sharedValues = null;
+  }
+
+  /** Number of bytes written, including referenced values. */
+  get totalBytes(): number {
+    return this.length + this.sharedBytes;
+  }
+
+  /** Returns the number of bytes written since `length` was `mark`, including referenced values. */
+  countBytesSince(mark: number): number {
+    const values = this.#sharedValues;
+    return this.length - mark + (values === null ? 0 : countSharedBytes(values, mark));
+  }
+
+  /** Removes the written bytes, and returns them as a sequence of arrays that never change. */
+  takeParts(): Uint8Array[] {
+    const parts = this.#interleave(this.view().slice());
+    this.clear();
+    return parts;
+  }
+
+  #interleave(ownBytes: Uint8Array): Uint8Array[] {
+    const parts: Uint8Array[] = [];
+    let start = 0;
+    for (const { offset, bytes } of this.#sharedValues ?? []) {
+      parts.push(ownBytes.subarray(start, offset), bytes);
+      start = offset;
+    }
+    parts.push(ownBytes.subarray(start));
+    return parts;
   }
 
   /** Returns a view of the written bytes. It shares the writer's memory and is valid until the next write. */
@@ -77,8 +123,12 @@ export class JuteWriter {
 
   /** Returns a copy of the written bytes, owned by the caller. */
   copy(): Uint8Array {
-    const result = allocateUninitialized(this.length);
-    result.set(this.#bytes.subarray(0, this.length));
+    const result = allocateUninitialized(this.totalBytes);
+    let offset = 0;
+    for (const part of this.#interleave(this.view())) {
+      result.set(part, offset);
+      offset += part.length;
+    }
     return result;
   }
 
@@ -87,9 +137,9 @@ export class JuteWriter {
    * buffer of `capacity` bytes.
    */
   detach(capacity = 256): Uint8Array {
-    const result = this.#bytes.subarray(0, this.length);
+    const result = this.sharedBytes === 0 ? this.chunk() : this.copy();
     this.#setBuffer(capacity === 0 ? emptyBuffer : this.#allocate(capacity));
-    this.length = 0;
+    this.clear();
     return result;
   }
 
@@ -185,7 +235,16 @@ export class JuteWriter {
   writeBuffer(bytes: Uint8Array | null): void {
     if (bytes === null) return this.writeInt(-1);
     this.writeInt(bytes.length);
-    this.writeBytes(bytes);
+    if (bytes.length < minSharedBytes) this.writeBytes(bytes);
+    else this.writeOrShare(bytes);
+  }
+
+  /** Like `writeBytes`, but may reference `bytes`. See `shareFromBytes`. */
+  writeOrShare(bytes: Uint8Array): void {
+    if (this.shareFromBytes === 0 || bytes.length < this.shareFromBytes || !canShare(bytes))
+      return this.writeBytes(bytes);
+    (this.#sharedValues ??= []).push({ offset: this.length, bytes });
+    this.sharedBytes += bytes.length;
   }
 
   writeString(text: string | null): void {
@@ -217,11 +276,22 @@ export class JuteWriter {
 
   /** Fills in the length prefix reserved by `beginFrame` at `mark`. */
   endFrame(mark: number): void {
-    this.#view.setInt32(mark, this.length - mark - 4);
+    this.#view.setInt32(mark, this.countBytesSince(mark) - 4);
   }
 
   /** Discards everything after the first `length` bytes. */
   truncate(length: number): void {
     this.length = length;
+    const values = this.#sharedValues;
+    if (values === null) return;
+    this.sharedBytes -= countSharedBytes(values, length);
+    while (values.length > 0 && values[values.length - 1].offset > length) values.pop();
   }
+}
+
+/** Returns the total size of the values that follow `mark`. */
+function countSharedBytes(values: readonly SharedValue[], mark: number): number {
+  let count = 0;
+  for (let i = values.length - 1; i >= 0 && values[i].offset > mark; i--) count += values[i].bytes.length;
+  return count;
 }

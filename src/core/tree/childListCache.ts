@@ -1,0 +1,186 @@
+import { copyBytes } from "../../../protocol/copyBytes.ts";
+import type { JuteWriter } from "../../../protocol/jute/writer.ts";
+import { Fifo } from "../../util/fifo.ts";
+import type { CachedChildList, ChildSet } from "./childSet.ts";
+import type { NodeRef } from "./nodeRef.ts";
+import type { PathStore } from "./pathStore.ts";
+
+const maxCachedLists = 1024;
+const maxCachedBytes = 64 * 1024 * 1024;
+/** A list with at least this many children is cached even if it changes between all requests. */
+const minLongListChildren = 32;
+
+const emptyBytes = new Uint8Array(0);
+
+/** The names in a range of hash buckets. */
+interface Chunk {
+  byteLength: number;
+  totalNameLength: number;
+  isStale: boolean;
+}
+
+/** Appends the names in a range of buckets. Returns their total length in UTF-16 code units. */
+function writeNames(
+  children: ChildSet,
+  names: PathStore,
+  writer: JuteWriter,
+  from = 0,
+  to = Infinity,
+): number {
+  let totalNameLength = 0;
+  const writeName = (child: NodeRef): void => {
+    names.writeName(child, writer);
+    totalNameLength += names.getNameLength(child);
+  };
+  if (children.capacity === 0) children.forEach(writeName);
+  else children.forEachInBuckets(from, to, writeName);
+  return totalNameLength;
+}
+
+/**
+ * The serialized names of a znode's children. They are divided into chunks by hash bucket, so adding or
+ * deleting a child invalidates only one chunk. With n buckets, there are about √n chunks of √n buckets.
+ */
+class SerializedChildList implements CachedChildList {
+  readonly children: ChildSet;
+  /** Holds `bytes`, with space to grow. */
+  buffer = emptyBytes;
+  bytes = emptyBytes;
+  totalNameLength = 0;
+  isStale = true;
+  wasRecentlyUsed = false;
+  #chunks: Chunk[] = [];
+  #bucketCount = -1;
+  #chunkShift = 0;
+
+  constructor(children: ChildSet) {
+    this.children = children;
+  }
+
+  invalidate(_children: ChildSet, hash: number): CachedChildList {
+    // If the table has grown, `refresh` detects the new capacity and rebuilds all chunks.
+    this.#chunks[(hash & (this.#bucketCount - 1)) >> this.#chunkShift].isStale = true;
+    this.isStale = true;
+    return this;
+  }
+
+  /** Appends the current names to `writer`, and caches them. */
+  refresh(names: PathStore, writer: JuteWriter): void {
+    const bucketCount = Math.max(1, this.children.capacity);
+    if (bucketCount !== this.#bucketCount) this.#reset(bucketCount);
+    const { length: start, shareFromBytes } = writer;
+    // The result is copied from the writer's buffer, so even a huge name must be in that buffer.
+    writer.shareFromBytes = 0;
+    writer.reserve(this.bytes.length + 1024);
+    let unchangedBytes = Infinity;
+    let copiedOffset = 0;
+    let offset = 0;
+    this.#chunks.forEach((chunk, index) => {
+      const chunkOffset = offset;
+      offset += chunk.byteLength;
+      if (!chunk.isStale) return;
+      unchangedBytes = Math.min(unchangedBytes, chunkOffset);
+      writer.writePart(this.bytes, copiedOffset, chunkOffset - copiedOffset);
+      copiedOffset = offset;
+      this.#writeChunk(chunk, index, names, writer);
+    });
+    writer.writePart(this.bytes, copiedOffset, offset - copiedOffset);
+    writer.shareFromBytes = shareFromBytes;
+    this.#store(writer.view(start), unchangedBytes);
+    this.isStale = false;
+  }
+
+  #reset(bucketCount: number): void {
+    this.#bucketCount = bucketCount;
+    this.#chunkShift = Math.ceil(Math.log2(bucketCount) / 2);
+    this.totalNameLength = 0;
+    this.#chunks = [];
+    while (this.#chunks.length < bucketCount >> this.#chunkShift)
+      this.#chunks.push({ byteLength: 0, totalNameLength: 0, isStale: true });
+  }
+
+  #writeChunk(chunk: Chunk, index: number, names: PathStore, writer: JuteWriter): void {
+    const start = writer.length;
+    const shift = this.#chunkShift;
+    const totalNameLength = writeNames(this.children, names, writer, index << shift, (index + 1) << shift);
+    this.totalNameLength += totalNameLength - chunk.totalNameLength;
+    chunk.totalNameLength = totalNameLength;
+    chunk.byteLength = writer.length - start;
+    chunk.isStale = false;
+  }
+
+  #store(bytes: Uint8Array, unchangedBytes: number): void {
+    const canReuseBuffer = bytes.length <= this.buffer.length && bytes.length >= this.buffer.length >> 2;
+    if (!canReuseBuffer) this.buffer = new Uint8Array(bytes.length + (bytes.length >> 4));
+    const start = canReuseBuffer ? unchangedBytes : 0;
+    copyBytes(bytes.subarray(start), this.buffer, start);
+    this.bytes = this.buffer.subarray(0, bytes.length);
+  }
+}
+
+/** Marks a list that has been requested once. Most lists are not requested again, or change before that. */
+const requestedOnceMarker: CachedChildList = {
+  invalidate: (children) => (children.size >= minLongListChildren ? requestedOnceMarker : null),
+};
+
+/**
+ * Serializes and caches child lists. Clients request some lists repeatedly, such as those of locks, queues
+ * and group membership. Copying a cached list is much faster than serializing the names.
+ */
+export class ChildListCache {
+  readonly #names: PathStore;
+  readonly #lists = new Fifo<SerializedChildList>();
+  #cachedBytes = 0;
+
+  constructor(names: PathStore) {
+    this.#names = names;
+  }
+
+  /** Appends the names as a vector. Returns their total length in UTF-16 code units. */
+  write(children: ChildSet, writer: JuteWriter): number {
+    const { cachedList } = children;
+    writer.writeVectorCount(children.size);
+    if (cachedList instanceof SerializedChildList) {
+      cachedList.wasRecentlyUsed = true;
+      if (cachedList.isStale) this.#refresh(cachedList, writer);
+      else writer.writeBytes(cachedList.bytes);
+      return cachedList.totalNameLength;
+    }
+    if (cachedList === null) {
+      children.cachedList = requestedOnceMarker;
+      return writeNames(children, this.#names, writer);
+    }
+    const list = new SerializedChildList(children);
+    children.cachedList = list;
+    this.#lists.push(list);
+    this.#refresh(list, writer);
+    return list.totalNameLength;
+  }
+
+  #refresh(list: SerializedChildList, writer: JuteWriter): void {
+    this.#cachedBytes -= list.buffer.length;
+    list.refresh(this.#names, writer);
+    this.#cachedBytes += list.buffer.length;
+    this.#evict();
+  }
+
+  /** Enforces the limits with the second-chance algorithm. */
+  #evict(): void {
+    while (this.#lists.length > maxCachedLists || this.#cachedBytes > maxCachedBytes) {
+      const list = this.#lists.shift();
+      if (list === null) return;
+      if (list.wasRecentlyUsed) {
+        list.wasRecentlyUsed = false;
+        this.#lists.push(list);
+      } else {
+        list.children.cachedList = null;
+        this.#cachedBytes -= list.buffer.length;
+      }
+    }
+  }
+
+  clear(): void {
+    this.#lists.clear();
+    this.#cachedBytes = 0;
+  }
+}
