@@ -21,6 +21,7 @@ interface WasmExports {
    */
   adler32(offset: number, end: number, seed: number): number;
   crc32(offset: number, end: number, seed: number): number;
+  fold(offset: number, end: number): void;
 }
 
 /**
@@ -205,6 +206,7 @@ export function crc32(bytes: Uint8Array, start: number, end: number, seed = 0): 
 /** Like `crc32`, but returns a signed value, because V8 heap-allocates integers of 2 ** 31 and above. */
 export function signedCrc32(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   if (wasm === null || !shouldUseWasm(bytes, end - start)) return computeCrc32(bytes, start, end, seed);
+  if (end - start >= minFoldedBytes) return computeFoldedCrc32(wasm, bytes, start, end, seed);
   let crc = seed;
   for (let offset = start; offset < end; offset += maxChunkBytes)
     crc = wasm.crc32(
@@ -213,6 +215,38 @@ export function signedCrc32(bytes: Uint8Array, start: number, end: number, seed 
       crc,
     );
   return crc;
+}
+
+const foldWordBytes = 16;
+const foldRemainderBytes = 300 * foldWordBytes;
+const minFoldedBytes = 2 * foldRemainderBytes;
+/** Small enough for the window to stay in the CPU's first-level cache. */
+const maxFoldStepBytes = 24 * 1024;
+const foldWindow = new Uint8Array(memory, chunkOffset, foldRemainderBytes + maxFoldStepBytes);
+
+/**
+ * The CRC-32 polynomial divides x^300 + x^155 + x^117 + x^89 + 1, also if x stands for a whole word (Russell,
+ * "Chorba: A novel CRC32 implementation", 2024). The first word of the input can therefore be dropped after
+ * XORing it into four later words. Only the last 300 words need the lookup tables.
+ */
+function computeFoldedCrc32(
+  module: WasmExports,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  seed: number,
+): number {
+  const wordsEnd = end - ((end - start) % foldWordBytes);
+  copyRange(bytes, start, start + foldRemainderBytes, foldWindow, 0);
+  // Move the initial state into the input, so that the dropped words leave the state at zero.
+  for (let i = 0; i < 4; i++) foldWindow[i] ^= ~seed >> (8 * i);
+  for (let offset = start + foldRemainderBytes; offset < wordsEnd; offset += maxFoldStepBytes) {
+    const size = Math.min(wordsEnd - offset, maxFoldStepBytes);
+    copyRange(bytes, offset, offset + size, foldWindow, foldRemainderBytes);
+    module.fold(chunkOffset, chunkOffset + size);
+    foldWindow.copyWithin(0, size, size + foldRemainderBytes);
+  }
+  return computeCrc32(bytes, wordsEnd, end, module.crc32(chunkOffset, chunkOffset + foldRemainderBytes, ~0));
 }
 
 function computeCrc32(bytes: Uint8Array, start: number, end: number, seed: number): number {

@@ -45,6 +45,19 @@
       (i32.shl (i32.rem_u (local.get $b) (i32.const 65521)) (i32.const 16))
       (i32.rem_u (local.get $a) (i32.const 65521))))
 
+  ;; Adds each 16-byte word of [at, end) to the words that are 145, 183, 211 and 300 words later. See
+  ;; computeFoldedCrc32 in checksums.ts.
+  (func (export "fold") (param $at i32) (param $end i32)
+    (local $word v128)
+    (loop $next
+      (local.set $word (v128.load (local.get $at)))
+      (v128.store offset=2320 (local.get $at) (v128.xor (local.get $word) (v128.load offset=2320 (local.get $at))))
+      (v128.store offset=2928 (local.get $at) (v128.xor (local.get $word) (v128.load offset=2928 (local.get $at))))
+      (v128.store offset=3376 (local.get $at) (v128.xor (local.get $word) (v128.load offset=3376 (local.get $at))))
+      (v128.store offset=4800 (local.get $at) (v128.xor (local.get $word) (v128.load offset=4800 (local.get $at))))
+      (local.set $at (i32.add (local.get $at) (i32.const 16)))
+      (br_if $next (i32.lt_u (local.get $at) (local.get $end)))))
+
   ;; Returns the CRC-32 of [at, end). Rounds take sixteen bytes, then four, then one.
   (func (export "crc32") (param $at i32) (param $end i32) (param $seed i32) (result i32)
     (local $crc i32) (local $1 i32) (local $2 i32) (local $3 i32) (local $4 i32)

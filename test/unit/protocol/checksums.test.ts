@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import * as zlib from "node:zlib";
 import { expect } from "chai";
@@ -30,7 +31,7 @@ const checkInput = new TextEncoder().encode("123456789");
 
 /** Input lengths at and around multiples of the checksum loops' unroll factor and block size. */
 const boundaryLengths = [
-  0, 1, 2, 3, 4, 5, 7, 8, 9, 47, 48, 49, 3800, 3801, 5551, 5552, 5553, 11_104, 65_521, 100_003,
+  0, 1, 2, 3, 4, 5, 7, 8, 9, 47, 48, 49, 3800, 3801, 5551, 5552, 5553, 9599, 9600, 11_104, 65_521, 100_003,
 ];
 
 for (const [name, checksum, referenceChecksum, checkValue] of [
@@ -51,6 +52,16 @@ for (const [name, checksum, referenceChecksum, checkValue] of [
           );
         }
       }
+    });
+
+    it("matches the reference implementation on long ranges that continue a checksum", () => {
+      const bytes = randomBytes(100_000);
+      const expected = referenceChecksum(bytes);
+      fc.assert(
+        fc.property(fc.nat(bytes.length), (split) => {
+          expect(checksum(bytes, split, bytes.length, checksum(bytes, 0, split))).to.equal(expected);
+        }),
+      );
     });
 
     it("matches the reference implementation on any range of any input", () => {
