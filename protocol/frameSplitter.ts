@@ -1,3 +1,5 @@
+import { allocateReceiveBuffer, minSharedBytes } from "./immutableBytes.ts";
+
 /** Shared empty buffer, so that idle connections do not each allocate their own. */
 const emptyBuffer = new Uint8Array(0);
 
@@ -21,7 +23,7 @@ export interface FrameListener {
 /**
  * Splits a byte stream into frames, each with a four-byte length prefix (spec/client.md#framing). A frame
  * contained in one chunk is delivered without copying. A frame that spans chunks is buffered. The buffer
- * grows as bytes arrive and is never preallocated from the declared length.
+ * grows in proportion to the bytes that arrive, regardless of the declared length.
  */
 export class FrameSplitter {
   readonly #maxFrameBytes: number;
@@ -60,12 +62,48 @@ export class FrameSplitter {
   pushRange(chunk: Uint8Array, start: number, end: number): void {
     if (this.#hasEnded) return;
     if (this.#isPaused || this.heldBytes > 0) {
+      const offset = this.#pushLargeFramePart(chunk, start, end);
+      if (offset > start) return this.pushRange(chunk, offset, end);
       this.#append(chunk, start, end);
       if (!this.#isPaused) this.#drain();
       return;
     }
     const consumedOffset = this.#splitFrames(chunk, start, end);
-    if (consumedOffset < end && !this.#hasEnded) this.#append(chunk, consumedOffset, end);
+    if (consumedOffset < end && !this.#hasEnded)
+      this.#append(chunk, this.#pushLargeFramePart(chunk, consumedOffset, end), end);
+  }
+
+  /**
+   * If `chunk[start, end)` begins with a part of a large frame, copies that part to the frame's own
+   * buffer, and delivers the frame if it is complete. Returns the offset of the remaining input.
+   */
+  #pushLargeFramePart(chunk: Uint8Array, start: number, end: number): number {
+    const { heldBytes } = this;
+    const missingBytes = this.#countMissingLargeBytes(chunk, start, end);
+    const size = Math.min(end - start, missingBytes);
+    if (size <= 0) return start;
+    if (this.#bufferEnd + size > this.#buffer.length)
+      this.#moveTo(allocateReceiveBuffer(heldBytes + missingBytes, heldBytes + size));
+    this.#append(chunk, start, start + size);
+    if (!this.#isPaused) this.#drain();
+    return start + size;
+  }
+
+  /** Returns how many bytes of the next frame are not buffered yet, or 0 if that frame is not large. */
+  #countMissingLargeBytes(chunk: Uint8Array, start: number, end: number): number {
+    const { heldBytes } = this;
+    if ((heldBytes || end - start) < 4) return 0;
+    const length = heldBytes > 0 ? readLength(this.#buffer, this.#bufferStart) : readLength(chunk, start);
+    return length >= minSharedBytes && length <= this.#maxFrameBytes ? length + 4 - heldBytes : 0;
+  }
+
+  /**
+   * Returns whether `chunk[0, end)` is only a part of one large frame. The splitter copies such a
+   * chunk, so the caller may overwrite it after `pushRange`.
+   */
+  isLargeFramePart(chunk: Uint8Array, end: number): boolean {
+    const missingBytes = this.#countMissingLargeBytes(chunk, 0, end);
+    return this.heldBytes > 0 ? end <= missingBytes : end < missingBytes;
   }
 
   /** Pauses the splitter. All further input is buffered until `resume()` is called. */
@@ -147,17 +185,20 @@ export class FrameSplitter {
     return offset;
   }
 
+  #moveTo(newBuffer: Uint8Array): void {
+    const { heldBytes } = this;
+    newBuffer.set(this.#buffer.subarray(this.#bufferStart, this.#bufferEnd));
+    this.#setBuffer(newBuffer);
+    this.#bufferEnd = heldBytes;
+  }
+
   #append(chunk: Uint8Array, start: number, end: number): void {
     const size = end - start;
-    if (this.#bufferEnd + size > this.#buffer.length) {
-      const bufferedBytes = this.heldBytes;
-      const newBuffer = new Uint8Array(
-        Math.max(bufferedBytes + size, Math.min(bufferedBytes * 2, this.#maxFrameBytes + 4)),
+    const { heldBytes } = this;
+    if (this.#bufferEnd + size > this.#buffer.length)
+      this.#moveTo(
+        new Uint8Array(Math.max(heldBytes + size, Math.min(heldBytes * 2, this.#maxFrameBytes + 4))),
       );
-      newBuffer.set(this.#buffer.subarray(this.#bufferStart, this.#bufferEnd));
-      this.#setBuffer(newBuffer);
-      this.#bufferEnd = bufferedBytes;
-    }
     this.#buffer.set(chunk.subarray(start, end), this.#bufferEnd);
     this.#bufferEnd += size;
   }

@@ -1,3 +1,4 @@
+import { allocateReceiveBuffer, minSharedBytes } from "./immutableBytes.ts";
 import { PacketType } from "./records/quorum.ts";
 
 /** Receives the packets produced by a `PacketSplitter`. */
@@ -24,6 +25,8 @@ const intBytes = 4;
 const ackBytes = headerBytes + intBytes;
 /** Maximum number of identities in one packet. This is far more than a server allows per client. */
 const maxAuthIds = 10_000;
+/** The space for identities in the buffer of a large packet. More identities cost a copy. */
+const reservedIdentityBytes = 512;
 
 /**
  * Returns true if the packet in bytes[start, end) is an ACK and the next packet acknowledges a later proposal
@@ -44,7 +47,7 @@ export function isSupersededAck(bytes: Uint8Array, start: number, end: number, i
 /**
  * Splits the stream between learner and leader into QuorumPackets (spec/peer.md#packets). A packet consists
  * of type, zxid, data and identities, with no length prefix. A partial packet is buffered. The buffer grows
- * as bytes arrive and is never preallocated from the declared lengths.
+ * in proportion to the bytes that arrive, regardless of the declared lengths.
  */
 export class PacketSplitter {
   #maxBytes: number;
@@ -54,6 +57,8 @@ export class PacketSplitter {
   #bufferEnd = 0;
   /** Minimum size of the partial packet, based on the bytes received so far. */
   #requiredBytes = headerBytes;
+  /** The buffer size for the partial packet if its data is large enough to be shared, or 0. */
+  #largeBufferBytes = 0;
   #rawReader: RawReader | null = null;
   #hasEnded = false;
 
@@ -75,14 +80,15 @@ export class PacketSplitter {
 
   /** Consumes the next chunk of the stream and delivers any packets that it completes. */
   push(chunk: Uint8Array): void {
-    if (this.#hasEnded) return;
-    if (this.#bufferEnd === 0) {
-      const consumedOffset = this.#splitPackets(chunk, 0, chunk.length);
-      if (consumedOffset < chunk.length && !this.#hasEnded) this.#append(chunk, consumedOffset);
-      return;
+    for (let offset = 0; offset < chunk.length && !this.#hasEnded;) {
+      if (this.#bufferEnd === 0) offset = this.#splitPackets(chunk, offset, chunk.length);
+      if (offset === chunk.length || this.#hasEnded) return;
+      offset = this.#append(chunk, offset);
+      if (this.#bufferEnd >= this.#requiredBytes) this.#splitBuffer();
     }
-    this.#append(chunk, 0);
-    if (this.#bufferEnd < this.#requiredBytes) return;
+  }
+
+  #splitBuffer(): void {
     const buffer = this.#buffer;
     const end = this.#bufferEnd;
     const consumedOffset = this.#splitPackets(buffer, 0, end);
@@ -123,6 +129,7 @@ export class PacketSplitter {
       if (size === 0) return offset;
       offset += size;
       this.#requiredBytes = headerBytes;
+      this.#largeBufferBytes = 0;
       this.#listener.onPacket(bytes, offset - size, offset, end);
     }
     return offset;
@@ -133,6 +140,8 @@ export class PacketSplitter {
     if (!this.#hasBytes(offset, offset + headerBytes, end)) return 0;
     const dataLength = readInt(bytes, offset + headerBytes - intBytes);
     if (!this.#checkLength(dataLength, "data")) return 0;
+    if (dataLength >= minSharedBytes)
+      this.#largeBufferBytes = headerBytes + dataLength + reservedIdentityBytes;
     let position = offset + headerBytes + Math.max(0, dataLength);
     if (!this.#hasBytes(offset, position + intBytes, end)) return 0;
     const count = readInt(bytes, position);
@@ -179,15 +188,25 @@ export class PacketSplitter {
     return 0;
   }
 
-  #append(chunk: Uint8Array, start: number): void {
-    const size = this.#bufferEnd + chunk.length - start;
+  /**
+   * Buffers the input from `start`, but not beyond the buffer of a large packet. Returns the offset of the
+   * remaining input.
+   */
+  #append(chunk: Uint8Array, start: number): number {
+    const largeSpace = this.#largeBufferBytes - this.#bufferEnd;
+    const end = largeSpace > 0 ? Math.min(chunk.length, start + largeSpace) : chunk.length;
+    const size = this.#bufferEnd + end - start;
     if (size > this.#buffer.length) {
-      const newBuffer = new Uint8Array(Math.max(size, Math.min(this.#bufferEnd * 2, this.#requiredBytes)));
+      const newBuffer =
+        largeSpace > 0
+          ? allocateReceiveBuffer(this.#largeBufferBytes, size)
+          : new Uint8Array(Math.max(size, Math.min(this.#bufferEnd * 2, this.#requiredBytes)));
       newBuffer.set(this.#buffer.subarray(0, this.#bufferEnd));
       this.#buffer = newBuffer;
     }
-    this.#buffer.set(chunk.subarray(start), this.#bufferEnd);
+    this.#buffer.set(chunk.subarray(start, end), this.#bufferEnd);
     this.#bufferEnd = size;
+    return end;
   }
 }
 

@@ -6,10 +6,14 @@ import { bundleToFile } from "./bundleModules.mjs";
 /** Matches the declarations that become variables. The second group is the name. */
 export const numericConstantPattern = /^(export )?const (\w+) = ([\d_ *<+]+|0x[\da-f]+);$/gm;
 
+/** The only file outside the core whose constants become variables. */
+const protocolFile = "protocol/immutableBytes.ts";
+
 const mutableConstantsPlugin = {
   name: "mutable-constants",
   transform(code, id) {
-    const [, file] = id.replaceAll("\\", "/").split("/src/core/");
+    const path = id.replaceAll("\\", "/");
+    const file = path.endsWith(`/${protocolFile}`) ? `../../${protocolFile}` : path.split("/src/core/")[1];
     if (file === undefined) return null;
     const entries = [];
     // "let" plus two spaces has the same length as "const", so all source map positions stay valid.

@@ -45,3 +45,10 @@ function tryWrite(fd: number, bytes: Uint8Array): number {
     return 0;
   }
 }
+
+/** Writes several arrays with one system call, and without copying them. */
+export function writeParts(socket: Duplex, parts: readonly Uint8Array[]): void {
+  socket.cork();
+  for (const part of parts) socket.write(part);
+  socket.uncork();
+}

@@ -104,6 +104,7 @@ export function unrefServerHandle(type: string, resource: { unref?(): void }): v
 /** V8 flags that only tune the garbage collector. */
 export const gcFlags = [
   "semi-space-growth-factor",
+  "heap-growing-percent",
   "incremental-marking-soft-trigger",
   "incremental-marking-hard-trigger",
 ] as const;

@@ -1,4 +1,5 @@
 import { copyRange } from "../../protocol/copyBytes.ts";
+import { minSharedBytes, shareOrCopy } from "../../protocol/immutableBytes.ts";
 import { allocateUninitialized, type Bytes } from "../../protocol/jute/strings.ts";
 
 /** Copies a Uint8Array or Buffer. Avoids `slice`, which returns a view rather than a copy for a Buffer. */
@@ -85,7 +86,7 @@ const defaultSlab = new Slab();
 
 /**
  * Copies bytes into the shared `Slab`. Use this for short-lived data, such as transactions or data that the
- * tree will copy again.
+ * tree will copy again. Large immutable data is returned without a copy.
  */
 export function copyToSlab(bytes: Uint8Array): Uint8Array {
   return copyRangeToSlab(bytes, 0, bytes.length);
@@ -93,6 +94,7 @@ export function copyToSlab(bytes: Uint8Array): Uint8Array {
 
 /** Like `copyToSlab`, but for bytes[start, end). */
 export function copyRangeToSlab(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  if (end - start >= minSharedBytes) return shareOrCopy(bytes.subarray(start, end));
   const offset = defaultSlab.append(bytes, start, end);
   return new Uint8Array(defaultSlab.buffer, offset, end - start);
 }

@@ -14,7 +14,7 @@ import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { resolveLogFormat, resolveLogLevel } from "../config/logLevelAndFormat.ts";
 import type { Command } from "../parsedCommand.ts";
 import { installShutdownHandlers, type RunningServer } from "../signals.ts";
-import { deferIncrementalMarking, keepYoungGenerationSmall } from "./gcTuning.ts";
+import { deferIncrementalMarking, growHeapForLargeValues, keepYoungGenerationSmall } from "./gcTuning.ts";
 import { notifySystemd } from "./systemdNotify.ts";
 import { logProcessErrors } from "./uncaughtErrors.ts";
 
@@ -154,7 +154,8 @@ async function runUntilClosed(
     if (server === null) return ExitCode.EXECUTION_FINISHED;
     onStarted();
     deferIncrementalMarking();
-    onMemoryCheck = keepYoungGenerationSmall();
+    const gcTuners = [keepYoungGenerationSmall(), growHeapForLargeValues()];
+    onMemoryCheck = (core) => gcTuners.forEach((tune) => tune(core));
     void notifySystemd(log);
     const { exitCode } = await server.closed;
     return exitCode;

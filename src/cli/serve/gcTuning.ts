@@ -1,3 +1,5 @@
+import { getHeapStatistics } from "node:v8";
+import { getAllocatedImmutableBytes } from "../../../protocol/immutableBytes.ts";
 import { getCounter } from "../../../protocol/zxidAndHex.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { monotonicMs } from "../../node/realTime.ts";
@@ -43,4 +45,30 @@ export function keepYoungGenerationSmall(): (core: ZooKeeperServer) => void {
 export function deferIncrementalMarking(): void {
   setGcFlag("incremental-marking-soft-trigger", 90);
   setGcFlag("incremental-marking-hard-trigger", 99);
+}
+
+/** Slightly more than the 64 MB of new buffers after which V8 collects the whole heap in any case. */
+const largeValueHeadroomBytes = 96 * 1024 * 1024;
+/** The rate of large values, 5 MB per second, from which the heap gets that headroom. */
+const minLargeValueBytesPerMs = 5000;
+
+/**
+ * V8 counts new buffers toward the growth of the heap, so a server with a small heap collects all of it after
+ * every 20 MB of large values. The returned function raises that limit while such values are being written.
+ * Call it periodically while the server is busy.
+ */
+export function growHeapForLargeValues(): () => void {
+  let lastSample = { sampledAtMs: monotonicMs(), bytes: getAllocatedImmutableBytes() };
+  let growthPercent = 0;
+  return () => {
+    const sample = { sampledAtMs: monotonicMs(), bytes: getAllocatedImmutableBytes() };
+    const elapsedMs = sample.sampledAtMs - lastSample.sampledAtMs;
+    if (elapsedMs < 250) return;
+    const hasLargeValues = sample.bytes - lastSample.bytes >= minLargeValueBytesPerMs * elapsedMs;
+    lastSample = sample;
+    const factor = hasLargeValues ? largeValueHeadroomBytes / getHeapStatistics().used_heap_size : 0;
+    // With 0, V8 chooses the percentage itself, up to 300.
+    const percent = factor > 3 ? 100 * Math.ceil(factor) : 0;
+    if (percent !== growthPercent) setGcFlag("heap-growing-percent", (growthPercent = percent));
+  };
 }

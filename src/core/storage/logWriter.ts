@@ -1,4 +1,5 @@
 import { adler32, ChecksumBuffer } from "../../../protocol/checksums.ts";
+import { minSharedBytes } from "../../../protocol/immutableBytes.ts";
 import { allocateUninitialized } from "../../../protocol/jute/strings.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { assert } from "../../util/assert.ts";
@@ -19,8 +20,9 @@ import { encodePreviousZxid } from "./logGapsAndDuplicates.ts";
  */
 const checksumBufferBytes = 2 * 1024 * 1024;
 const initialBufferBytes = 64 * 1024;
-/** A buffer larger than this is freed after use. */
+/** A buffer larger than this is freed after use, unless the block holds large values. */
 const maxRetainedBufferBytes = 4 * 1024 * 1024;
+const maxRetainedLargeValueBytes = 16 * 1024 * 1024;
 
 /**
  * A batch of log transactions that is written to disk in a single write. Transactions are encoded directly
@@ -102,7 +104,9 @@ class LogBlock {
   }
 
   clear(): void {
-    if (this.#out.capacity > maxRetainedBufferBytes) this.#out.detach(initialBufferBytes);
+    const hasLargeValues = this.length >= this.count * minSharedBytes;
+    if (this.#out.capacity > (hasLargeValues ? maxRetainedLargeValueBytes : maxRetainedBufferBytes))
+      this.#out.detach(initialBufferBytes);
     this.#start = this.#end = logHeaderBytes;
     this.count = 0;
   }

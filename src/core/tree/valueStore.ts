@@ -1,4 +1,5 @@
 import { copyToWords, type WordBuffer } from "../../../protocol/copyBytes.ts";
+import { shareOrCopy } from "../../../protocol/immutableBytes.ts";
 import { allocateUninitialized } from "../../../protocol/jute/strings.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { assert } from "../../util/assert.ts";
@@ -315,7 +316,7 @@ export class ValueStore {
 
   #storeLargeValue(value: Uint8Array): number {
     const index = this.#freeLargeIndexes.pop() ?? this.#largeValues.push(null) - 1;
-    this.#largeValues[index] = new Uint8Array(value);
+    this.#largeValues[index] = shareOrCopy(value);
     return -index - 1;
   }
 }

@@ -42,7 +42,7 @@ export function writeRequest(
   out.writeLong(sessionId);
   out.writeInt(cxid);
   out.writeInt(type);
-  out.writeBytes(body);
+  out.writeOrShare(body);
   out.endFrame(frameStart);
   if (authIds === null) return out.writeInt(-1);
   out.writeInt(authIds.length);

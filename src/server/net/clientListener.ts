@@ -387,6 +387,7 @@ export class ClientListener implements Effects {
           "replies",
         { session: formatHex(connection.sessionId), address: remoteAddress },
       );
+      connection.out.clear();
       connection.out.detach(0);
       service.close(connection, "client is not reading its replies while memory is low");
       socket.destroy();

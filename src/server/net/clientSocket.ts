@@ -1,8 +1,10 @@
+import { Socket } from "node:net";
 import type { Duplex, Writable } from "node:stream";
 import { FrameSplitter, type FrameListener } from "../../../protocol/frameSplitter.ts";
+import { minSharedBytes } from "../../../protocol/immutableBytes.ts";
 import type { ClientConnection, ConnectionOrigin } from "../../core/requests/clients/clientConnection.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
-import { enableDirectIo, writeDirectly } from "../../node/directSocketIo.ts";
+import { enableDirectIo, writeDirectly, writeParts } from "../../node/directSocketIo.ts";
 import { clearInterval, monotonicMs, setInterval } from "../../node/realTime.ts";
 import { disableWritev, getWriteQueueBytes } from "../../node/runtimeInternals.ts";
 import { Slab } from "../../util/slabAllocator.ts";
@@ -49,6 +51,17 @@ function writeLastFrameSeparately(socket: Writable, bytes: Uint8Array): void {
   for (let offset = 0; offset < bytes.length; offset += 4 + view.getInt32(offset)) lastFrameStart = offset;
   if (lastFrameStart > 0) socket.write(bytes.subarray(0, lastFrameStart));
   socket.write(bytes.subarray(lastFrameStart));
+}
+
+/** Node holds an encrypted copy of the current write, so shared values are written in pieces of this size. */
+const maxTlsPieceBytes = 128 * 1024;
+
+/** Writes output that contains shared values. As above, the last record belongs to the last frame alone. */
+function writeTlsPieces(socket: Writable, parts: readonly Uint8Array[]): void {
+  const lastPart = parts[parts.length - 1];
+  for (const part of [...parts.slice(0, -1), lastPart.subarray(0, -1), lastPart.subarray(-1)])
+    for (let offset = 0; offset < part.length; offset += maxTlsPieceBytes)
+      socket.write(part.subarray(offset, offset + maxTlsPieceBytes));
 }
 
 /** The server interface used by a client socket. */
@@ -160,6 +173,9 @@ export class ClientSocket implements FrameListener {
     this.#deps = deps;
     this.#isSecure = isSecure;
     if (isSecure) disableWritev(socket);
+    // The streams of WebSockets and test servers expect whole frames in each write.
+    if (socket instanceof Socket)
+      connection.out.shareFromBytes = isSecure ? maxTlsPieceBytes : minSharedBytes;
     this.#splitter = new FrameSplitter(deps.maxFrameBytes, this);
     connection.transport = this;
     // Prevent Node from closing the socket as soon as the client disconnects, so that a mass disconnect can
@@ -181,6 +197,8 @@ export class ClientSocket implements FrameListener {
       this[ownerSymbol].#onData(chunk, 0, chunk.length);
     },
     read(this: OwnedStream, length: number, buffer: Uint8Array): void {
+      if (length >= minSharedBytes && this[ownerSymbol].#splitter.isLargeFramePart(buffer, length))
+        return this[ownerSymbol].#onData(buffer, 0, length);
       const start = inputSlab.append(buffer, 0, length);
       this[ownerSymbol].#onData(inputSlab.block, start, start + length);
     },
@@ -275,7 +293,7 @@ export class ClientSocket implements FrameListener {
   onFrame(bytes: Uint8Array, start: number, end: number): boolean {
     this.#isAwaitingReply = true;
     const shouldContinue = this.#deps.core.handleFrame(this.connection, bytes, start, end);
-    if (this.connection.out.length > outputHighWaterMarkBytes) this.#isPausedByOutput = true;
+    if (this.connection.out.totalBytes > outputHighWaterMarkBytes) this.#isPausedByOutput = true;
     if (this.connection.outstandingCount >= this.#yieldThreshold) this.#yieldToOthers();
     return shouldContinue && !this.#isPausedByOutput && !this.#isYielding;
   }
@@ -342,23 +360,38 @@ export class ClientSocket implements FrameListener {
     }
     if (out.length === 0 || this.#socket.destroyed) return;
     if (this.#socket.writableLength > this.#deps.maxOutboundBytes) {
+      out.clear();
       out.detach(0);
       this.#deps.close(this.connection, "client is not reading its replies");
       return this.destroy();
     }
-    if (this.#isSecure) writeLastFrameSeparately(this.#socket, out.view());
-    else if (this.#fd === null) this.#socket.write(out.chunk());
-    else this.#directlySentBytes += writeDirectly(this.#socket, this.#fd, out.view());
-    const unsentBytes = this.#socket.writableLength;
-    // Reuse the buffer only once a plaintext socket has sent everything. A TLS socket may still be encrypting
-    // the buffer.
-    if (unsentBytes === 0 && !this.#isSecure && this.isActive && out.capacity <= maxRetainedBufferBytes)
-      out.clear();
+    const canReuseBuffer = this.#writeOutput();
+    if (canReuseBuffer && this.isActive && out.capacity <= maxRetainedBufferBytes) out.clear();
     else out.detach(this.isActive ? Math.min(Math.max(out.length, 512), maxRetainedBufferBytes) : 0);
+    const unsentBytes = this.#socket.writableLength;
     if (unsentBytes > outputHighWaterMarkBytes) {
       this.#isPausedByOutput = true;
       if (this.#backloggedSinceMs === 0) this.#backloggedSinceMs = monotonicMs();
     } else if (this.#isPausedByOutput) this.#onDrain();
+  }
+
+  /** Passes the output to the socket. Returns false if the socket may still refer to the output buffer. */
+  #writeOutput(): boolean {
+    const { out } = this.connection;
+    const socket = this.#socket;
+    if (out.sharedBytes > 0) {
+      (this.#isSecure ? writeTlsPieces : writeParts)(socket, out.takeParts());
+      return true;
+    }
+    if (this.#isSecure) {
+      // A copy in Node's buffer pool is cheaper than a new output buffer for every reply.
+      const isCopied = out.length < Buffer.poolSize >> 1;
+      writeLastFrameSeparately(socket, isCopied ? Buffer.from(out.view()) : out.view());
+      return isCopied;
+    }
+    if (this.#fd === null) socket.write(out.chunk());
+    else this.#directlySentBytes += writeDirectly(socket, this.#fd, out.view());
+    return socket.writableLength === 0;
   }
 
   #onDrain(): void {
@@ -423,7 +456,7 @@ export class ClientSocket implements FrameListener {
 
   /** Number of bytes waiting to be sent to the client. */
   get unsentBytes(): number {
-    return this.#socket.writableLength + this.connection.out.length;
+    return this.#socket.writableLength + this.connection.out.totalBytes;
   }
 
   /** Total number of bytes that the kernel has accepted for this client. */

@@ -1,9 +1,12 @@
+import { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { minSharedBytes } from "../../../protocol/immutableBytes.ts";
 import { JuteError } from "../../../protocol/jute/juteError.ts";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { isSupersededAck, PacketSplitter } from "../../../protocol/packetSplitter.ts";
 import { QuorumPacket } from "../../../protocol/records/quorum.ts";
+import { enableDirectIo, writeParts } from "../../node/directSocketIo.ts";
 import { monotonicMs, setTimeout } from "../../node/realTime.ts";
 
 /** Maximum number of snapshot bytes buffered before the socket is paused. */
@@ -139,6 +142,8 @@ export class PacketSocket {
     });
     socket.setNoDelay(true);
     socket.on("data", (chunk: Uint8Array) => this.#onData(chunk));
+    if (!("encrypted" in socket))
+      enableDirectIo(socket, (length, buffer) => this.#onData(buffer.subarray(0, length)));
     socket.on("end", () => this.#abort("closed by the peer"));
     socket.on("error", (error) => this.#abort(error.message));
     socket.on("close", () => {
@@ -167,10 +172,14 @@ export class PacketSocket {
   /** Writes the buffered output in a single write. */
   flush(out: JuteWriter): void {
     if (out.length === 0) return;
-    if (!this.#isClosed) this.#socket.write(out.chunk());
+    if (this.#socket instanceof Socket) out.shareFromBytes = minSharedBytes;
+    if (this.#isClosed) out.clear();
+    else if (out.sharedBytes > 0) writeParts(this.#socket, out.takeParts());
+    else this.#socket.write(out.chunk());
     // Reuse the buffer only once a plaintext socket has sent everything. A TLS socket may still be encrypting
     // the buffer.
-    const canReuse = this.#isClosed || (this.#socket.writableLength === 0 && !("encrypted" in this.#socket));
+    const canReuse =
+      out.length === 0 || (this.#socket.writableLength === 0 && !("encrypted" in this.#socket));
     if (canReuse && out.capacity <= maxRetainedBufferBytes) out.clear();
     else out.detach(4096);
   }

@@ -147,7 +147,8 @@ export class Cluster {
     const process = this.releases.getRelease(sid).createProcess(options, disk, this.#deps, random);
     const closeLearner = process.closeLearner.bind(process);
     process.closeLearner = (handler) => {
-      if (handler.out.length > settings.bounds.learnerBytesMax) this.#deps.processListener.onSlowLearner();
+      if (handler.out.totalBytes > settings.bounds.learnerBytesMax)
+        this.#deps.processListener.onSlowLearner();
       closeLearner(handler);
     };
     this.#processes.set(sid, process);

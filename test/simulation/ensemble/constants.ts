@@ -5,6 +5,9 @@ import type { SettingSampler } from "./settingSampler.ts";
  * run with a few hundred znodes exercise code paths that would otherwise require millions.
  */
 export const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
+  "../../protocol/immutableBytes.ts": { minSharedBytes: [64] },
+  "tree/valueStore.ts": { maxChunkBytes: [64] },
+  "tree/childListCache.ts": { maxCachedLists: [1], minLongListChildren: [1] },
   "requests/zooKeeperServer.ts": { maxExpirationsPerTick: [1] },
   "requests/pipeline/proposalAckTracker.ts": { maxCommitBatch: [1, 3] },
   "requests/pipeline/writePipeline.ts": { maxZxidCounter: [400, 2000] },

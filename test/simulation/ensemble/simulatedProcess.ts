@@ -1,3 +1,4 @@
+import { minSharedBytes } from "../../../protocol/immutableBytes.ts";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
@@ -412,7 +413,7 @@ export class SimulatedProcess
       const link = handler.transport as LearnerLink | null;
       this.#checkBound(
         "bytes queued for a learner",
-        handler.out.length,
+        handler.out.totalBytes,
         this.#options.settings.bounds.learnerBytesMax,
       );
       if (link === null || link.isStreaming || this.#isSocketFull(link)) continue;
@@ -445,7 +446,11 @@ export class SimulatedProcess
 
   #checkClientBounds({ out, heldCount }: ClientConnection): void {
     const { requestThrottle } = this.#options.settings.server;
-    this.#checkBound("bytes queued for a client", out.length, this.#options.settings.bounds.clientBytesMax);
+    this.#checkBound(
+      "bytes queued for a client",
+      out.totalBytes,
+      this.#options.settings.bounds.clientBytesMax,
+    );
     this.#checkBound(
       "pending requests of a client",
       heldCount,
@@ -551,7 +556,7 @@ export class SimulatedProcess
       localSocket.listener = {
         onData: (bytes) => {
           this.#checkBufferedBytes(bytes.length);
-          splitter.push(bytes);
+          receiveBytes(splitter, bytes);
         },
         onClose: () => {
           this.#snapshotChunks?.abort();
@@ -645,7 +650,7 @@ export class SimulatedProcess
       this.handleInput(() => this.peer?.handleLearnerPacket(handler, packet));
     }, socket);
     socket.listener = {
-      onData: (bytes) => splitter.push(bytes),
+      onData: (bytes) => receiveBytes(splitter, bytes),
       onClose: () => this.handleInput(() => this.peer?.onLearnerDisconnect(handler, "closed")),
     };
   }
@@ -815,9 +820,18 @@ class LearnerLink {
 
 /** Clears a writer and returns its contents, which remain valid until the next write. */
 function takeBytes(writer: JuteWriter): Uint8Array {
-  const bytes = writer.view();
+  const bytes = writer.sharedBytes === 0 ? writer.view() : Buffer.concat(writer.takeParts());
   writer.clear();
+  writer.shareFromBytes = minSharedBytes;
   return bytes;
+}
+
+/** Delivers input like a socket: in reads of limited size, whose buffer is overwritten afterward. */
+function receiveBytes(splitter: PacketSplitter, bytes: Uint8Array): void {
+  const readBytes = 2 * minSharedBytes;
+  for (let offset = 0; offset < bytes.length; offset += readBytes)
+    splitter.push(bytes.subarray(offset, offset + readBytes));
+  bytes.fill(0xee);
 }
 
 function isAuthFrame(frame: Uint8Array): boolean {

@@ -284,7 +284,7 @@ function measureAllocation(run: () => void): number {
   class CountingUint8Array extends OriginalUint8Array {
     constructor(...args: unknown[]) {
       super(...(args as [number]));
-      if (typeof args[0] === "number") allocatedBytes += args[0];
+      if (args.length === 1) allocatedBytes += this.length;
     }
   }
   globalThis.Uint8Array = CountingUint8Array as unknown as typeof Uint8Array;

@@ -214,7 +214,7 @@ export class SessionLeases {
     for (const [connection, lease] of this.#atRiskLeases) {
       if (lease.dueMs <= nowMs) this.#recheckLease(connection, lease);
       if (!this.#atRiskLeases.has(connection)) continue;
-      if (lease.dueMs > nowMs && connection.out.length <= options.maxOutboundBytes) {
+      if (lease.dueMs > nowMs && connection.out.totalBytes <= options.maxOutboundBytes) {
         nextDueMs = Math.min(nextDueMs, lease.dueMs);
         continue;
       }
@@ -362,7 +362,7 @@ export class SessionLeases {
   #holdOutput(connection: ClientConnection, lease: LeaseState): void {
     connection.isOutputHeld = true;
     lease.heldSinceMs ??= this.#state.clock.monotonicMs;
-    if (connection.out.length <= maxHeldBytes) return;
+    if (connection.out.totalBytes <= maxHeldBytes) return;
     lease.isPaused = true;
     this.#connections.pause(connection);
   }

@@ -248,10 +248,10 @@ class ReadExecutor {
     const { multiReadMaxOps, multiReadMaxResponseBytes } = this.#server.options;
     if (multiReadMaxOps > 0 && ops.length > multiReadMaxOps) return ErrorCode.BADARGUMENTS;
     let responseBytes = 0;
-    const maxOutputLength = out.length + this.#maxMultiReadBytes;
+    const maxOutputLength = out.totalBytes + this.#maxMultiReadBytes;
     for (const op of ops) {
       // DIFFERS: ZooKeeper does not limit the reply size, which can exhaust its heap.
-      if (out.length > maxOutputLength) return ErrorCode.MARSHALLINGERROR;
+      if (out.totalBytes > maxOutputLength) return ErrorCode.MARSHALLINGERROR;
       if (!isReadOp(op) || op.record.path === null) {
         writeMultiHeader(out, -1, true, -1);
         throw new InvalidMultiReadError();

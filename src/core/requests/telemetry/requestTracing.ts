@@ -43,7 +43,7 @@ export class RequestSampler {
     const { traffic, clock, options } = this.#state;
     const sampleWeight = traffic.beginSample();
     const start = reader.position;
-    const outputStart = connection.out.length;
+    const outputStart = connection.out.totalBytes;
     const [xid, type] = reader.remaining < 8 ? [0, OpCode.error] : [reader.readInt(), reader.readInt()];
     const paths = peekRequestPaths(type, reader);
     const bodyBytes = reader.remaining;
@@ -54,7 +54,7 @@ export class RequestSampler {
     this.#dispatcher.dispatch(connection, reader, bytes, end);
     const kind = getRequestKind(type);
     const isWrite = kind === "write";
-    const payloadBytes = isWrite ? bodyBytes : Math.max(0, connection.out.length - outputStart);
+    const payloadBytes = isWrite ? bodyBytes : Math.max(0, connection.out.totalBytes - outputStart);
     // Skip client writes on an unlisted observer, which rejects them. Its write statistics come from the
     // ensemble's transactions instead.
     if (type !== OpCode.ping && (isWrite ? options.isUnlistedObserver !== true : kind === "read"))

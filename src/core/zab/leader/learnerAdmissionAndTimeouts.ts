@@ -320,7 +320,7 @@ export class LearnerConnections {
       learner.largePacketBytes = data.length;
       learner.largePacketSentMs = this.#nowMs();
     }
-    const queuedBytes = learner.out.length;
+    const queuedBytes = learner.out.totalBytes;
     if (queuedBytes > this.#options.maxOutboundBytes)
       return this.disconnect(
         learner,
