@@ -227,6 +227,8 @@ export class LearnerSync {
   readonly #listener: LearnerSyncListener;
   #phase: SyncPhase = "new";
   #epoch = 0;
+  /** The stored currentEpoch, until NEWLEADER. */
+  #currentEpoch: number;
   #isBusy = false;
   #isReceivingSnapshot = false;
   #queuedPackets: QuorumPacket[] = [];
@@ -244,6 +246,7 @@ export class LearnerSync {
 
   constructor(state: LearnerState, history: SyncHistory, listener: LearnerSyncListener) {
     this.#state = state;
+    this.#currentEpoch = state.currentEpoch;
     this.#configVersion = state.configVersion;
     this.#history = history;
     this.#listener = listener;
@@ -540,8 +543,19 @@ export class LearnerSync {
     const canInheritConfig = this.#configVersion !== 0n && this.#state.leader.currentEpoch !== this.#epoch;
     if (canInheritConfig || buffer.configVersion > this.#configVersion) return;
     const { committedZxid } = buffer;
-    const done = this.#beginDiskOperation(() => (this.#lastLoggedZxid = committedZxid));
+    const done = this.#beginDiskOperation(() => this.#onBatchLogged(committedZxid));
     this.#history.logAndApply(buffer.takeCommitted(), done);
+  }
+
+  /**
+   * Advances currentEpoch by the rule of `loadEpochs`, because ZooKeeper cannot start from a log that is in a
+   * later epoch.
+   */
+  #onBatchLogged(zxid: bigint): void {
+    this.#lastLoggedZxid = zxid;
+    if (this.#currentEpoch === 0 || getEpoch(zxid) <= this.#currentEpoch) return;
+    const done = this.#beginDiskOperation(() => (this.#currentEpoch = getEpoch(zxid)));
+    this.#history.writeEpoch("current", getEpoch(zxid), done);
   }
 
   #handleNewLeader({ zxid, data }: QuorumPacket): void {

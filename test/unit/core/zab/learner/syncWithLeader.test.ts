@@ -668,6 +668,17 @@ describe("LearnerSync with a long backlog", () => {
     expect(learner.sync.lastLoggedZxid).to.equal(makeZxid(1, 6));
   });
 
+  it("keeps the current epoch in step with the log, unless the member has lost data", () => {
+    const deliverNextEpoch = (learner: TestLearner): string[] => {
+      for (const counter of [1, 2])
+        learner.deliverAndSettle(PacketType.INFORM, makeZxid(2, counter), new Uint8Array(maxCommittedBytes));
+      return learner.takeActions();
+    };
+    const [firstLog, secondLog] = ["disk: log 200000001", "disk: log 200000002"];
+    expect(deliverNextEpoch(startDiff())).to.deep.equal([firstLog, "disk: currentEpoch 2", secondLog]);
+    expect(deliverNextEpoch(startDiff({ currentEpoch: 0 }))).to.deep.equal([firstLog, secondLog]);
+  });
+
   it("applies the transactions after a snapshot as they arrive", () => {
     const learner = new TestLearner().completeDiscovery().deliverAndSettle(PacketType.SNAP, makeZxid(1, 2));
     expect(deliverTxns(learner, 3, 4, 5, 6).slice(1)).to.deep.equal([
