@@ -144,14 +144,17 @@ class ChunkReader {
   };
 }
 
+/** Limits the output of one step, which can be a thousand times as large as its input. */
+const maxGzipSliceBytes = 16 * 1024;
+
 /** Decompresses the chunks of a gzip stream. */
 function createGzipSource(source: ChunkSource, inflater: Inflater): ChunkSource {
-  let hasEnded = false;
+  let input: Uint8Array | null = new Uint8Array(0);
   return async () => {
-    while (!hasEnded) {
-      const chunk = await source();
-      const bytes = await inflate(inflater, chunk);
-      if (chunk === null) hasEnded = true;
+    while (input !== null) {
+      if (input.length === 0) input = await source();
+      const bytes = await inflate(inflater, input?.subarray(0, maxGzipSliceBytes) ?? null);
+      input = input?.subarray(maxGzipSliceBytes) ?? null;
       if (bytes.length > 0) return bytes;
     }
     return null;
