@@ -319,6 +319,7 @@ export class ZooKeeperServer extends CoreContext {
     // Let snapshots use at most half of the remaining memory, because the rest of the server's data also
     // grows.
     this.tree.setSnapshotBudget((state.growthBytes ?? Infinity) / 2);
+    this.tree.setCacheBudget(state.cacheBytes ?? Infinity);
   }
 
   /** The numbers of connections, watches and znodes, in that order. */

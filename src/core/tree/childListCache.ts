@@ -1,6 +1,5 @@
 import { copyBytes } from "../../../protocol/copyBytes.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
-import { Fifo } from "../../util/fifo.ts";
 import type { CachedChildList, ChildSet } from "./childSet.ts";
 import type { NodeRef } from "./nodeRef.ts";
 import type { PathStore } from "./pathStore.ts";
@@ -49,15 +48,23 @@ class SerializedChildList implements CachedChildList {
   totalNameLength = 0;
   isStale = true;
   wasRecentlyUsed = false;
+  readonly #cache: ChildListCache;
+  #nameCount = 0;
   #chunks: Chunk[] = [];
   #bucketCount = -1;
   #chunkShift = 0;
 
-  constructor(children: ChildSet) {
+  constructor(children: ChildSet, cache: ChildListCache) {
     this.children = children;
+    this.#cache = cache;
   }
 
-  invalidate(_children: ChildSet, hash: number): CachedChildList {
+  invalidate({ size }: ChildSet, hash: number): CachedChildList | null {
+    // Free the list when most of its names are gone, and therefore before its znode can be deleted.
+    if (size <= Math.max(1, this.#nameCount >> 2)) {
+      this.#cache.remove(this);
+      return null;
+    }
     // If the table has grown, `refresh` detects the new capacity and rebuilds all chunks.
     this.#chunks[(hash & (this.#bucketCount - 1)) >> this.#chunkShift].isStale = true;
     this.isStale = true;
@@ -87,6 +94,7 @@ class SerializedChildList implements CachedChildList {
     writer.writePart(this.bytes, copiedOffset, offset - copiedOffset);
     writer.shareFromBytes = shareFromBytes;
     this.#store(writer.view(start), unchangedBytes);
+    this.#nameCount = this.children.size;
     this.isStale = false;
   }
 
@@ -129,8 +137,9 @@ const requestedOnceMarker: CachedChildList = {
  */
 export class ChildListCache {
   readonly #names: PathStore;
-  readonly #lists = new Fifo<SerializedChildList>();
+  readonly #lists = new Set<SerializedChildList>();
   #cachedBytes = 0;
+  #budgetBytes = maxCachedBytes;
 
   constructor(names: PathStore) {
     this.#names = names;
@@ -146,13 +155,13 @@ export class ChildListCache {
       else writer.writeBytes(cachedList.bytes);
       return cachedList.totalNameLength;
     }
-    if (cachedList === null) {
+    if (cachedList === null || this.#budgetBytes === 0) {
       children.cachedList = requestedOnceMarker;
       return writeNames(children, this.#names, writer);
     }
-    const list = new SerializedChildList(children);
+    const list = new SerializedChildList(children, this);
     children.cachedList = list;
-    this.#lists.push(list);
+    this.#lists.add(list);
     this.#refresh(list, writer);
     return list.totalNameLength;
   }
@@ -166,17 +175,28 @@ export class ChildListCache {
 
   /** Enforces the limits with the second-chance algorithm. */
   #evict(): void {
-    while (this.#lists.length > maxCachedLists || this.#cachedBytes > maxCachedBytes) {
-      const list = this.#lists.shift();
-      if (list === null) return;
+    for (const list of this.#lists) {
+      if (this.#lists.size <= maxCachedLists && this.#cachedBytes <= this.#budgetBytes) return;
       if (list.wasRecentlyUsed) {
         list.wasRecentlyUsed = false;
-        this.#lists.push(list);
-      } else {
-        list.children.cachedList = null;
-        this.#cachedBytes -= list.buffer.length;
-      }
+        this.#lists.delete(list);
+        this.#lists.add(list);
+      } else this.remove(list);
     }
+  }
+
+  remove(list: SerializedChildList): void {
+    list.children.cachedList = null;
+    if (this.#lists.delete(list)) this.#cachedBytes -= list.buffer.length;
+  }
+
+  get cachedBytes(): number {
+    return this.#cachedBytes;
+  }
+
+  setBudget(bytes: number): void {
+    this.#budgetBytes = Math.min(bytes, maxCachedBytes);
+    this.#evict();
   }
 
   clear(): void {

@@ -706,6 +706,11 @@ export class DataTree extends TreeReader {
     for (const snapshot of this.#snapshots) snapshot.setBudget(bytes);
   }
 
+  /** Limits the memory, in bytes, of the cached child lists. */
+  setCacheBudget(bytes: number): void {
+    this.nodes.childListCache.setBudget(bytes);
+  }
+
   /** Preallocates capacity for loading approximately `nodeCount` znodes. */
   reserve(nodeCount: number): void {
     this.nodes.reserve(nodeCount);

@@ -40,7 +40,7 @@ export class NodeTable {
   readonly #lookupResult = { slot: noNode, hash: 0, crc: undefined };
   readonly #childLinks = new ChildLinks(this.names);
   readonly #children = new ReferenceColumn<ChildSet>();
-  readonly #childListCache = new ChildListCache(this.names);
+  readonly childListCache = new ChildListCache(this.names);
   readonly data = new ValueStore();
   /** CRC-32 of each znode's path and data. Only maintained if digests are enabled. */
   readonly contentDigests = new Int32Column();
@@ -230,7 +230,7 @@ export class NodeTable {
   /** Appends the child names as a jute vector. Returns their total length in UTF-16 code units. */
   writeChildren(slot: NodeRef, writer: JuteWriter): number {
     const children = this.#children.get(slot);
-    if (children !== null) return this.#childListCache.write(children, writer);
+    if (children !== null) return this.childListCache.write(children, writer);
     writer.writeVectorCount(0);
     return 0;
   }
@@ -272,7 +272,7 @@ export class NodeTable {
   clear(): void {
     this.#pathIndex.clear();
     this.#pathCache.clear();
-    this.#childListCache.clear();
+    this.childListCache.clear();
     for (const column of this.#columns) column.clear();
     this.#statBlocks.length = 0;
     this.#freeSlots.length = 0;

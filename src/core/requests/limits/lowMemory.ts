@@ -16,6 +16,8 @@ export interface MemoryState {
    * Number of bytes by which the process can grow before the operating system kills it. Defaults to Infinity.
    */
   readonly growthBytes?: number;
+  /** Number of bytes that caches may use. Defaults to Infinity. */
+  readonly cacheBytes?: number;
 }
 
 /**

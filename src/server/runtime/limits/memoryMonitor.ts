@@ -216,6 +216,8 @@ const lowFreeFraction = 0.08;
  * falls below this value.
  */
 const recoveryPressure = 8 / 15;
+/** Small enough that filling the caches cannot take memory from `recoveryPressure` to `short`. */
+const cacheFraction = 1 / 16;
 /** A single allocation may never grow the heap beyond this fraction of its limit. */
 const maxAllocationFraction = 0.95;
 /**
@@ -471,6 +473,7 @@ export class MemoryGuard {
       level,
       spareBytes: heapUsage.limit * maxAllocationFraction - heapUsage.used,
       growthBytes: this.#growthBytes,
+      cacheBytes: this.#pressure < recoveryPressure ? tightestUsage.limit * cacheFraction : 0,
     };
     this.#deps.onCheck(this.state);
     if (level === "enough") this.#hasReportedFull = false;

@@ -222,6 +222,7 @@ export class FaultInjector {
     process?.setMemoryState({
       level,
       spareBytes: random.chance(0.5) ? 1e9 : 500,
+      cacheBytes: 0,
       growthBytes: random.chance(0.5) ? 1e9 : 100,
     });
     cluster.schedule(random.nextInt(5000), () =>

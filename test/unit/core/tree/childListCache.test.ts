@@ -96,6 +96,22 @@ describe("ChildListCache", () => {
     expect(writeCount).to.equal(10);
   });
 
+  it("frees a list when its children are deleted, or when memory gets low", () => {
+    const table = new NodeTable();
+    const cache = table.childListCache;
+    table.add("", noNode, null, aclId);
+    const paths = Array.from({ length: 100 }, (_, i) => `/n${i}`);
+    const deleteAll = (): void => paths.forEach((path) => table.remove(table.find(path)));
+    for (const release of [deleteAll, () => cache.setBudget(0)]) {
+      for (const path of paths) table.add(path, table.find(""), null, aclId);
+      for (let round = 0; round < 3; round++) readChildren(table, "");
+      expect(cache.cachedBytes).to.be.above(0);
+      release();
+      expect(cache.cachedBytes).to.equal(0);
+      expect(readChildren(table, "")).to.deep.equal(listCurrentNames(table, ""));
+    }
+  });
+
   it("matches the children after any sequence of changes", () => {
     // "Aa" and "BB" have the same hash code, so some names fill a tree bin.
     const toName = (id: number): string =>
