@@ -63,6 +63,7 @@ export async function openSlowLink(
   if (transport === "WebSocket") ({ client } = await openRawWebSocketClient(port));
   else if (transport === "TCP") client = await RawClient.open(port);
   else client = new RawClient(connectTls({ port, host: "127.0.0.1", rejectUnauthorized: false }));
+  if (transport !== "WebSocket") client.socket.setNoDelay();
   await client.connect(timeoutMs);
   await client.create("/lock", "", CreateFlags.ephemeral);
   upstream.unpipe();
