@@ -6,7 +6,7 @@ import { recover } from "../../core/storage/startupRecovery.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
-import { monitorLoad } from "../../server/disk/loadMonitor.ts";
+import { monitorLoad } from "../../server/runtime/limits/loadMonitor.ts";
 import { getErrorCode, toError } from "../../util/errorInspection.ts";
 import { LargeMap } from "../../util/largeCollections.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";

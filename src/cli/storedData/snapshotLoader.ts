@@ -8,7 +8,7 @@ import type { Tree } from "../../core/tree/tree.ts";
 import { readInt64, StatOffset } from "../../core/tree/znode/statLayout.ts";
 import { getLegacyCharsets } from "../../node/jvmCharsets.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
-import { monitorLoad } from "../../server/disk/loadMonitor.ts";
+import { monitorLoad } from "../../server/runtime/limits/loadMonitor.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { setProgress } from "../terminal/progress.ts";
 

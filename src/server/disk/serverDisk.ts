@@ -33,7 +33,7 @@ import { StartupTimer } from "../runtime/time/startupMetrics.ts";
 import type { Autopurge } from "./autopurge.ts";
 import type { LockHandle } from "./diskBackend.ts";
 import type { OpenLogs } from "./fsyncTiming.ts";
-import { monitorLoad } from "./loadMonitor.ts";
+import { monitorLoad } from "../runtime/limits/loadMonitor.ts";
 import { SnapshotScheduler, type SnapshotSchedulerDeps } from "./snapshotScheduler.ts";
 
 /** The modules that a server needs to persist its data to disk. */

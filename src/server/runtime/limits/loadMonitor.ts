@@ -1,9 +1,9 @@
-import { describeLoadProgress } from "../../core/metrics/healthChecks.ts";
-import type { TreeLoader } from "../../core/requests/maintenance/treeAndSessionRecovery.ts";
-import { monotonicMs } from "../../node/realTime.ts";
-import { toMebibytes } from "../../util/byteSizes.ts";
-import { ZabraError } from "../../util/zabraError.ts";
-import { collectGarbage, getProcessUsage, getTotalMemoryBytes } from "../runtime/limits/memoryMonitor.ts";
+import { describeLoadProgress } from "../../../core/metrics/healthChecks.ts";
+import type { TreeLoader } from "../../../core/requests/maintenance/treeAndSessionRecovery.ts";
+import { monotonicMs } from "../../../node/realTime.ts";
+import { toMebibytes } from "../../../util/byteSizes.ts";
+import { ZabraError } from "../../../util/zabraError.ts";
+import { collectGarbage, getProcessUsage, getTotalMemoryBytes } from "./memoryMonitor.ts";
 
 /** Higher than the level at which a server rejects writes, so that a server can load what it has stored. */
 const maxMemoryFraction = 0.98;
@@ -40,7 +40,7 @@ function requireHeadroomBytes(loader: TreeLoader): number {
       throw new ZabraError(
         `the data does not fit in ${toMebibytes(limit)} MB of ${name}, which ran out after ` +
           `${loader.progress.nodes} znodes`,
-        "No data was lost; provide more memory and try again",
+        "The files are unchanged; provide more memory and try again",
         { code: "NO_MEMORY" },
       );
     collectGarbage();
