@@ -6,6 +6,7 @@ import { OpCode } from "../protocol/opcodes.ts";
 import { GetDataRequest } from "../protocol/records/client.ts";
 import { MultiRequest, type MultiRequestOp } from "../protocol/records/multiRecords.ts";
 import { LatencyHistogram, LoadRequest } from "../src/cli/bench/loadClient.ts";
+import type { LoadOptions } from "../src/cli/bench/loadRun.ts";
 import {
   buildChildrenRequest,
   buildCreateRequest,
@@ -13,8 +14,10 @@ import {
   buildGetRequest,
   buildSetRequest,
 } from "../src/cli/bench/workloads.ts";
-import type { GeneratorSpec, Measure } from "./loadGenerator.ts";
 import { StreamingClient } from "./streamingClient.ts";
+
+/** Applies the load for the given time, and returns the latency of each completed operation. */
+export type Measure = (seconds: number) => Promise<LatencyHistogram>;
 
 interface Setup {
   readonly clients: readonly StreamingClient[];
@@ -190,7 +193,7 @@ export type HeavyWorkload = keyof typeof heavyWorkloads;
 
 export async function startHeavyWorkload(
   workload: HeavyWorkload,
-  { servers, connections, root, bytes = 100 }: GeneratorSpec,
+  { servers, connections, root, bytes }: Omit<LoadOptions, "outstanding" | "seconds">,
 ): Promise<Measure> {
   const data = randomBytes(bytes);
   const writer = await StreamingClient.open(servers[0]);

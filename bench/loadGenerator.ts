@@ -3,7 +3,7 @@
 import { LatencyHistogram, LoadClient, type Address } from "../src/cli/bench/loadClient.ts";
 import { LoadRun } from "../src/cli/bench/loadRun.ts";
 import { isWorkload, type Workload } from "../src/cli/bench/workloads.ts";
-import { startHeavyWorkload, type HeavyWorkload } from "./heavyWorkloads.ts";
+import { startHeavyWorkload, type HeavyWorkload, type Measure } from "./heavyWorkloads.ts";
 import { startServiceDiscovery } from "./serviceDiscovery.ts";
 
 /** The first message to the generator. Each later message is the duration of a measurement, in seconds. */
@@ -27,9 +27,6 @@ export interface GeneratorResult {
   readonly generatorCpu: number;
 }
 
-/** Applies the load for the given time, and returns the latency of each completed operation. */
-export type Measure = (seconds: number) => Promise<LatencyHistogram>;
-
 async function churnSessions(
   server: Address,
   concurrency: number,
@@ -52,7 +49,7 @@ async function prepare(spec: GeneratorSpec): Promise<Measure> {
   const { workload, connections, servers, root } = spec;
   if (workload === "sessions") return (seconds) => churnSessions(servers[0], connections, seconds);
   if (workload === "discovery") return startServiceDiscovery(servers[0], root, connections);
-  if (!isWorkload(workload)) return startHeavyWorkload(workload, spec);
+  if (!isWorkload(workload)) return startHeavyWorkload(workload, { bytes: 100, ...spec });
   const run = await LoadRun.start({ servers, connections, outstanding: 1, bytes: 100, root, seconds: 0 });
   return async (seconds) => (await run.measure(workload, seconds)).latencies;
 }
