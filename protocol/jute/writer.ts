@@ -100,6 +100,11 @@ export class JuteWriter {
     return parts;
   }
 
+  /** Like `view`, but includes the referenced values. */
+  viewParts(): Uint8Array[] {
+    return this.#interleave(this.view());
+  }
+
   #interleave(ownBytes: Uint8Array): Uint8Array[] {
     const parts: Uint8Array[] = [];
     let start = 0;
@@ -125,7 +130,7 @@ export class JuteWriter {
   copy(): Uint8Array {
     const result = allocateUninitialized(this.totalBytes);
     let offset = 0;
-    for (const part of this.#interleave(this.view())) {
+    for (const part of this.viewParts()) {
       result.set(part, offset);
       offset += part.length;
     }

@@ -1,6 +1,6 @@
 // Reads and writes a plain TCP socket without Node's stream layer. With one request in flight per connection,
 // that layer costs about as much as handling the request.
-import { writeSync } from "node:fs";
+import { writeSync, writevSync } from "node:fs";
 import type { Duplex } from "node:stream";
 import { getFileDescriptor, setReadBuffer } from "./runtimeInternals.ts";
 
@@ -47,8 +47,23 @@ function tryWrite(fd: number, bytes: Uint8Array): number {
 }
 
 /** Writes several arrays with one system call, and without copying them. */
-export function writeParts(socket: Duplex, parts: readonly Uint8Array[]): void {
+export function writeParts(socket: Duplex, parts: readonly Uint8Array[], skippedBytes = 0): void {
   socket.cork();
-  for (const part of parts) socket.write(part);
+  for (const part of parts) {
+    if (skippedBytes < part.length) socket.write(skippedBytes > 0 ? part.subarray(skippedBytes) : part);
+    skippedBytes -= part.length;
+  }
   socket.uncork();
+}
+
+/**
+ * Like `writeDirectly`, but for several arrays, and without queuing the remainder. Returns the number of
+ * bytes that the kernel has accepted.
+ */
+export function tryWriteParts(socket: Duplex, fd: number, parts: readonly Uint8Array[]): number {
+  try {
+    return socket.writable && socket.writableLength === 0 ? writevSync(fd, parts) : 0;
+  } catch {
+    return 0;
+  }
 }

@@ -4,7 +4,7 @@ import { FrameSplitter, type FrameListener } from "../../../protocol/frameSplitt
 import { minSharedBytes } from "../../../protocol/immutableBytes.ts";
 import type { ClientConnection, ConnectionOrigin } from "../../core/requests/clients/clientConnection.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
-import { enableDirectIo, writeDirectly, writeParts } from "../../node/directSocketIo.ts";
+import { enableDirectIo, tryWriteParts, writeDirectly, writeParts } from "../../node/directSocketIo.ts";
 import { clearInterval, monotonicMs, setInterval } from "../../node/realTime.ts";
 import { disableWritev, getWriteQueueBytes } from "../../node/runtimeInternals.ts";
 import { Slab } from "../../util/slabAllocator.ts";
@@ -380,7 +380,11 @@ export class ClientSocket implements FrameListener {
     const { out } = this.connection;
     const socket = this.#socket;
     if (out.sharedBytes > 0) {
-      (this.#isSecure ? writeTlsPieces : writeParts)(socket, out.takeParts());
+      const sentBytes = this.#fd === null ? 0 : tryWriteParts(socket, this.#fd, out.viewParts());
+      this.#directlySentBytes += sentBytes;
+      if (sentBytes === out.totalBytes) out.clear();
+      else if (this.#isSecure) writeTlsPieces(socket, out.takeParts());
+      else writeParts(socket, out.takeParts(), sentBytes);
       return true;
     }
     if (this.#isSecure) {
