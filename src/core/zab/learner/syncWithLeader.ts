@@ -227,7 +227,7 @@ export class LearnerSync {
   readonly #listener: LearnerSyncListener;
   #phase: SyncPhase = "new";
   #epoch = 0;
-  /** The stored currentEpoch, until NEWLEADER. */
+  /** The stored currentEpoch, or 0 if only NEWLEADER may advance it. */
   #currentEpoch: number;
   #isBusy = false;
   #isReceivingSnapshot = false;
@@ -444,6 +444,8 @@ export class LearnerSync {
   }
 
   #truncate(zxid: bigint): void {
+    // A truncation reloads the files, which may reveal that logs were lost.
+    this.#currentEpoch = 0;
     this.#isDirty = true;
     const done = this.#beginDiskOperation(() => {
       this.#resetTo(zxid, false);

@@ -668,7 +668,7 @@ describe("LearnerSync with a long backlog", () => {
     expect(learner.sync.lastLoggedZxid).to.equal(makeZxid(1, 6));
   });
 
-  it("keeps the current epoch in step with the log, unless the member has lost data", () => {
+  it("keeps the current epoch in step with the log, unless the member may have lost data", () => {
     const deliverNextEpoch = (learner: TestLearner): string[] => {
       for (const counter of [1, 2])
         learner.deliverAndSettle(PacketType.INFORM, makeZxid(2, counter), new Uint8Array(maxCommittedBytes));
@@ -677,6 +677,10 @@ describe("LearnerSync with a long backlog", () => {
     const [firstLog, secondLog] = ["disk: log 200000001", "disk: log 200000002"];
     expect(deliverNextEpoch(startDiff())).to.deep.equal([firstLog, "disk: currentEpoch 2", secondLog]);
     expect(deliverNextEpoch(startDiff({ currentEpoch: 0 }))).to.deep.equal([firstLog, secondLog]);
+    const truncated = new TestLearner()
+      .completeDiscovery()
+      .deliverAndSettle(PacketType.TRUNC, makeZxid(1, 1));
+    expect(deliverNextEpoch(truncated).slice(1)).to.deep.equal([firstLog, secondLog]);
   });
 
   it("applies the transactions after a snapshot as they arrive", () => {
