@@ -1,4 +1,4 @@
-import { copyBytes } from "../../../protocol/copyBytes.ts";
+import { copyRange } from "../../../protocol/copyBytes.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import type { CachedChildList, ChildSet } from "./childSet.ts";
 import type { NodeRef } from "./nodeRef.ts";
@@ -9,6 +9,8 @@ const maxCachedBytes = 64 * 1024 * 1024;
 /** A list with at least this many children is cached even if it changes between all requests. */
 const minLongListChildren = 32;
 
+/** Size of the element count at the start of a vector. */
+const countBytes = 4;
 const emptyBytes = new Uint8Array(0);
 
 /** The names in a range of hash buckets. */
@@ -79,21 +81,22 @@ class SerializedChildList implements CachedChildList {
     // The result is copied from the writer's buffer, so even a huge name must be in that buffer.
     writer.shareFromBytes = 0;
     writer.reserve(this.bytes.length + 1024);
-    let unchangedBytes = Infinity;
-    let copiedOffset = 0;
-    let offset = 0;
+    writer.writeVectorCount(this.children.size);
+    let firstStaleOffset = Infinity;
+    let copiedOffset = countBytes;
+    let offset = countBytes;
     this.#chunks.forEach((chunk, index) => {
       const chunkOffset = offset;
       offset += chunk.byteLength;
       if (!chunk.isStale) return;
-      unchangedBytes = Math.min(unchangedBytes, chunkOffset);
+      firstStaleOffset = Math.min(firstStaleOffset, chunkOffset);
       writer.writePart(this.bytes, copiedOffset, chunkOffset - copiedOffset);
       copiedOffset = offset;
       this.#writeChunk(chunk, index, names, writer);
     });
     writer.writePart(this.bytes, copiedOffset, offset - copiedOffset);
     writer.shareFromBytes = shareFromBytes;
-    this.#store(writer.view(start), unchangedBytes);
+    this.#store(writer.view(start), firstStaleOffset);
     this.#nameCount = this.children.size;
     this.isStale = false;
   }
@@ -117,11 +120,12 @@ class SerializedChildList implements CachedChildList {
     chunk.isStale = false;
   }
 
-  #store(bytes: Uint8Array, unchangedBytes: number): void {
+  #store(bytes: Uint8Array, firstStaleOffset: number): void {
     const canReuseBuffer = bytes.length <= this.buffer.length && bytes.length >= this.buffer.length >> 2;
     if (!canReuseBuffer) this.buffer = new Uint8Array(bytes.length + (bytes.length >> 4));
-    const start = canReuseBuffer ? unchangedBytes : 0;
-    copyBytes(bytes.subarray(start), this.buffer, start);
+    const start = canReuseBuffer ? firstStaleOffset : 0;
+    copyRange(bytes, 0, countBytes, this.buffer, 0);
+    copyRange(bytes, start, bytes.length, this.buffer, start);
     this.bytes = this.buffer.subarray(0, bytes.length);
   }
 }
@@ -148,7 +152,6 @@ export class ChildListCache {
   /** Appends the names as a vector. Returns their total length in UTF-16 code units. */
   write(children: ChildSet, writer: JuteWriter): number {
     const { cachedList } = children;
-    writer.writeVectorCount(children.size);
     if (cachedList instanceof SerializedChildList) {
       cachedList.wasRecentlyUsed = true;
       if (cachedList.isStale) this.#refresh(cachedList, writer);
@@ -157,6 +160,7 @@ export class ChildListCache {
     }
     if (cachedList === null || this.#budgetBytes === 0) {
       children.cachedList = requestedOnceMarker;
+      writer.writeVectorCount(children.size);
       return writeNames(children, this.#names, writer);
     }
     const list = new SerializedChildList(children, this);
