@@ -87,12 +87,6 @@ export class JuteWriter {
     return this.length + this.sharedBytes;
   }
 
-  /** Returns the number of bytes written since `length` was `mark`, including referenced values. */
-  countBytesSince(mark: number): number {
-    const values = this.#sharedValues;
-    return this.length - mark + (values === null ? 0 : countSharedBytes(values, mark));
-  }
-
   /** Removes the written bytes, and returns them as a sequence of arrays that never change. */
   takeParts(): Uint8Array[] {
     const parts = this.#interleave(this.view().slice());
@@ -281,7 +275,15 @@ export class JuteWriter {
 
   /** Fills in the length prefix reserved by `beginFrame` at `mark`. */
   endFrame(mark: number): void {
-    this.#view.setInt32(mark, this.countBytesSince(mark) - 4);
+    this.#view.setInt32(mark, this.length - mark - 4 + (this.sharedBytes && this.#countShared(mark)));
+  }
+
+  /** Returns the total size of the referenced values that follow `mark`. */
+  #countShared(mark: number): number {
+    const values = this.#sharedValues ?? [];
+    let count = 0;
+    for (let i = values.length - 1; i >= 0 && values[i].offset > mark; i--) count += values[i].bytes.length;
+    return count;
   }
 
   /** Discards everything after the first `length` bytes. */
@@ -289,14 +291,7 @@ export class JuteWriter {
     this.length = length;
     const values = this.#sharedValues;
     if (values === null) return;
-    this.sharedBytes -= countSharedBytes(values, length);
+    this.sharedBytes -= this.#countShared(length);
     while (values.length > 0 && values[values.length - 1].offset > length) values.pop();
   }
-}
-
-/** Returns the total size of the values that follow `mark`. */
-function countSharedBytes(values: readonly SharedValue[], mark: number): number {
-  let count = 0;
-  for (let i = values.length - 1; i >= 0 && values[i].offset > mark; i--) count += values[i].bytes.length;
-  return count;
 }

@@ -83,7 +83,7 @@ export class ReplySender {
    */
   completeUntimedReply(connection: ClientConnection, mark: number, xid: number, type: number): void {
     const { stats, metrics, outstanding } = this.#state;
-    const bytes = connection.out.countBytesSince(mark) - frameLengthBytes;
+    const bytes = connection.out.target.getInt32(mark);
     stats.recordResponse(connection.stats, bytes);
     if (type !== OpCode.ping) metrics.counters.responseBytes.add(bytes);
     const hasCapacity = outstanding.onReply(connection, type === OpCode.ping ? Xid.PING : xid);
