@@ -82,7 +82,7 @@ function toObserverView(learner: LearnerHandler, clock: ServerClock): ObserverVi
     sid,
     establishedMs: Math.trunc(clock.wallMs + stats.connectedMs - clock.monotonicMs),
     queuedPackets: isFlushing ? stats.unflushedPackets : 0,
-    queuedBytes: outputBuffer.length + (backlog?.cachedBytes ?? 0),
+    queuedBytes: outputBuffer.totalBytes + (backlog?.cachedBytes ?? 0),
     packetsReceived: stats.packetsReceived,
     packetsSent: stats.packetsSent,
     requests: stats.requests,
