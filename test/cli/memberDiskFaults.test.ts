@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "../../src/client/node/nodeClient.ts";
 import { findFreePorts } from "../harness/freePorts.ts";
-import { hasFeature } from "../harness/platform.ts";
+import { skipUnless } from "../harness/platform.ts";
 import { createWaiter } from "../harness/poll.ts";
 import { RawClient } from "../harness/rawClient.ts";
 import { readConfigZnode, reconfigure } from "../harness/reconfigure.ts";
@@ -35,7 +35,7 @@ describe("a member process with a faulty disk", function () {
   let members: Member[];
 
   before(function () {
-    if (!hasFeature("posix")) this.skip();
+    skipUnless(this, "posix");
   });
 
   beforeEach(() => {
@@ -135,7 +135,7 @@ describe("a member process with a faulty disk", function () {
   });
 
   it("is diagnosed by the doctor while it waits for the disk", async function () {
-    if (process.platform !== "linux") this.skip();
+    skipUnless(this, "linux");
     const member = await startEnsemble(1);
     await failWrite(member);
     await waitUntil("the member waits", () => countLines(member, "has left the ensemble") > 0);
