@@ -75,7 +75,7 @@ function getObservers(learners: LearnerConnections): LearnerHandler[] {
   return Array.from(learners).filter(({ isForwarding, isParticipant }) => isForwarding && !isParticipant);
 }
 
-function toObserverView(learner: LearnerHandler, clock: ServerClock): ObserverView {
+export function toObserverView(learner: LearnerHandler, clock: ServerClock): ObserverView {
   const { remoteAddress, sid, isFlushing, out: outputBuffer, backlog, stats } = learner;
   return {
     remoteAddress,
