@@ -34,6 +34,7 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
   "requests/watches/watchManager.ts": { maxRemovalBatch: [1] },
   "storage/catchUpReader.ts": { maxReadBytes: [100, 1000], maxCheckedBytes: [500] },
   "storage/committedLog.ts": { minCommitLogCount: [1, 8] },
+  "storage/diskStorage.ts": { maxShortSnapshotBytes: [100], unpacedLogBytes: [100] },
   "storage/logWriter.ts": {
     maxBlockTransactions: [1, 3],
     minEarlyFlushTransactions: [1],
