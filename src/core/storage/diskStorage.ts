@@ -14,7 +14,7 @@ import { LogDirectory } from "./logDirectoryId.ts";
 import { LogWriter } from "./logWriter.ts";
 import { purgeDataDirs } from "./purge.ts";
 import { replaceCorruptData } from "./quarantineCorruptData.ts";
-import { SnapshotTrigger } from "./snapCountTrigger.ts";
+import { SnapshotTrigger, type SnapshotTriggerOptions } from "./snapCountTrigger.ts";
 import type { Inflater } from "./snapshotReader.ts";
 import {
   prepareSnapshot,
@@ -48,7 +48,7 @@ const maxShortSnapshotBytes = 1024 * 1024;
 type SnapshotPriority = "background" | "awaited" | "required";
 
 /** Storage settings from zoo.cfg. Sizes are in bytes. */
-export interface StorageOptions {
+export interface StorageOptions extends SnapshotTriggerOptions {
   readonly dirs: StorageDirs;
   readonly maxJuteLength: number;
   readonly trustEmptySnapshot: boolean;
@@ -60,8 +60,6 @@ export interface StorageOptions {
   readonly preAllocBytes: number;
   readonly forceSync: boolean;
   readonly txnLogSizeLimitBytes: number;
-  readonly snapCount: number;
-  readonly snapSizeLimitBytes: number;
   readonly snapshot: SnapshotOptions;
 }
 
@@ -84,6 +82,8 @@ export interface StorageListener extends RecoveryListener {
   onFatal(error: Error): void;
   /** Called when the log reaches the snapshot threshold. The server should then call `takeSnapshot`. */
   onSnapshotDue(): void;
+  /** While this returns false, as it does during a sync with the leader, a snapshot that is due waits. */
+  canTakeSnapshot?(): boolean;
 }
 
 /** A snapshot that has been written to disk but not yet installed as the server's state. */
@@ -186,7 +186,7 @@ export class DiskStorage implements ServerStorage {
     this.#deps = deps;
     this.#listener = listener;
     this.logDirectory = new LogDirectory(deps.fileSystem, options.dirs, deps.random);
-    this.#snapshotTrigger = new SnapshotTrigger(options.snapCount, options.snapSizeLimitBytes, deps.random);
+    this.#snapshotTrigger = new SnapshotTrigger(options, deps.random);
     this.#logWriter = this.#createLogWriter();
   }
 
@@ -284,6 +284,7 @@ export class DiskStorage implements ServerStorage {
       this.logDirectory,
     );
     this.#snapshotZxid = result.snapshotZxid;
+    this.#snapshotTrigger.onRecovered(result.txnCount, result.txnBytes);
     this.#logWriter.baseZxid = result.lastZxid;
     this.#isDataIntact = true;
     return result;
@@ -317,7 +318,8 @@ export class DiskStorage implements ServerStorage {
   end(zxid: bigint): void {
     const bytes = this.#logWriter.end(zxid);
     this.#appendedBytes += bytes;
-    if (this.#snapshotTrigger.add(bytes) && this.#pendingSnapshot === null) {
+    const isSnapshotDue = this.#snapshotTrigger.add(bytes) && this.#pendingSnapshot === null;
+    if (isSnapshotDue && this.#listener.canTakeSnapshot?.() !== false) {
       this.#snapshotTrigger.reset();
       // As in ZooKeeper, all transactions appended so far go to the old log file.
       this.#logWriter.rollAfterPending();
@@ -356,8 +358,9 @@ export class DiskStorage implements ServerStorage {
       await this.#writeSnapshot(source, isAwaited ? "awaited" : "background");
       return true;
     } catch (error) {
-      if (error instanceof SnapshotCanceledError) return false;
-      throw error;
+      if (!(error instanceof SnapshotCanceledError)) throw error;
+      this.#snapshotTrigger.onSnapshotCanceled();
+      return false;
     }
   }
 
@@ -462,7 +465,10 @@ export class DiskStorage implements ServerStorage {
    */
   async #recordSnapshot(writtenSnapshot: WrittenSnapshot | null, zxid: bigint): Promise<void> {
     const isNewFile = writtenSnapshot !== null && zxid !== this.#snapshotZxid;
-    if (writtenSnapshot !== null) this.#snapshotZxid = zxid;
+    if (writtenSnapshot !== null) {
+      this.#snapshotZxid = zxid;
+      this.#snapshotTrigger.onSnapshotWritten(writtenSnapshot.uncompressedBytes);
+    }
     if (isNewFile) this.#snapshotBytes += writtenSnapshot.bytes;
     else await this.refreshSizes().catch(() => undefined);
   }

@@ -59,6 +59,7 @@ const maxUnsyncedBytes = 2 * 1024 * 1024;
 export interface WrittenSnapshot {
   readonly name: string;
   readonly bytes: number;
+  readonly uncompressedBytes: number;
 }
 
 /**
@@ -97,6 +98,7 @@ export async function prepareSnapshot(
   assert(source.zxid >= 0n, "cannot write a snapshot without data");
   const name = options.name ?? formatSnapshotName(source.zxid, options.compression);
   let bytes = 0;
+  let uncompressedBytes = 0;
   const stagedFile = await stageFile(fileSystem, directory, `${directory}/${name}`, async (file) => {
     const output = new SnapshotOutput(
       file,
@@ -107,8 +109,9 @@ export async function prepareSnapshot(
     await writeSections(output, source, options, waitForNextSlice);
     await output.finish();
     bytes = await file.size();
+    uncompressedBytes = output.serializedBytes;
   });
-  return { name, bytes, stagedFile };
+  return { name, bytes, uncompressedBytes, stagedFile };
 }
 
 async function writeSections(

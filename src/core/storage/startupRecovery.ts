@@ -48,7 +48,7 @@ export async function replayLogs(
   loadedZxid: bigint | null,
   sink: TxnSink,
   listener: RecoveryListener,
-): Promise<{ lastZxid: bigint; txnCount: number }> {
+): Promise<{ lastZxid: bigint; txnCount: number; txnBytes: number }> {
   const snapshotZxid = loadedZxid ?? 0n;
   // Start with the log that contains the first transaction after the snapshot, `snapshotZxid + 1`.
   const allPaths = logs.map(({ name }) => `${dirs.logs}/${name}`);
@@ -60,6 +60,7 @@ export async function replayLogs(
   const lastWrittenIndex = await findLastWrittenLog(fileSystem, paths, maxJuteLength);
   const unusedLogPaths: string[] = [];
   let isAfterTornLog = false;
+  let txnBytes = 0;
   for (const [i, log] of neededLogs.entries()) {
     const path = paths[i];
     const isNewestLog = i === neededLogs.length - 1;
@@ -78,7 +79,10 @@ export async function replayLogs(
         sink.onPossibleGap?.();
       if (gapError !== null) sink.onPossibleGap?.();
       const onRecord = (bytes: Uint8Array, start: number, end: number, offset: number): void => {
-        if (orderChecker.accept(bytes, start, end, path, offset)) sink.applyTxn(bytes, start, end);
+        if (orderChecker.accept(bytes, start, end, path, offset)) {
+          sink.applyTxn(bytes, start, end);
+          txnBytes += end - start;
+        }
         if (gapError !== null && sink.hasPossibleGap !== false) throw gapError;
       };
       scan = await readLog(file, maxJuteLength, onRecord, {
@@ -111,7 +115,7 @@ export async function replayLogs(
     await fileSystem.remove(path);
   }
   orderChecker.reportIgnoredTxns();
-  return { lastZxid: orderChecker.lastZxid, txnCount: orderChecker.count };
+  return { lastZxid: orderChecker.lastZxid, txnCount: orderChecker.count, txnBytes };
 }
 
 /**
@@ -182,6 +186,8 @@ export interface RecoveryResult {
   readonly snapshotZxid: bigint | null;
   /** Number of transactions that were replayed after the snapshot. */
   readonly txnCount: number;
+  /** Total size of those transactions. */
+  readonly txnBytes: number;
   /** Whether the operator created the `initialize` file. Recovery deletes the file. */
   readonly hadInitializeFile: boolean;
   /** Whether this member lost its logs and has not synced with a leader since. See `logDirectoryId.ts`. */
@@ -253,7 +259,7 @@ export async function recover(
     snapshotSink.finishSnapshot(0n);
     if (logs.length === 0) await warnIfMisnamedSnapshot(fileSystem, dirs.snapshots, listener);
     if (!hasDatabase)
-      return { lastZxid: -1n, snapshotZxid: null, txnCount: 0, hadInitializeFile, hasLostLogs };
+      return { lastZxid: -1n, snapshotZxid: null, txnCount: 0, txnBytes: 0, hadInitializeFile, hasLostLogs };
   }
   const newerSnapshots = failedSnapshots.filter(
     ({ name, zxid }) => zxid !== loadedZxid && name !== finalSnapshot?.name,

@@ -26,6 +26,8 @@ export interface DiskConfig {
   readonly snapCount: number;
   /** Transaction log size that triggers a snapshot. Disabled if 0 or negative. */
   readonly snapSizeLimitBytes: number;
+  /** Whether a small tree lowers that size. True unless the size is configured. */
+  readonly isSnapSizeLimitAdaptive: boolean;
   /** Maximum size of a transaction log file, or -1 for no limit. */
   readonly txnLogSizeLimitBytes: number;
   readonly preAllocSizeBytes: number;
@@ -56,6 +58,7 @@ export function buildDiskConfig(settings: Settings, dataDir: string, isMemoryOnl
     dbAutocreate: settings.getBoolean("db.autocreate"),
     snapCount: readIntAtLeast(settings, "snapCount", 2),
     snapSizeLimitBytes: settings.getLong("snapSizeLimitInKb") * KIB,
+    isSnapSizeLimitAdaptive: settings.find("snapSizeLimitInKb") === undefined,
     txnLogSizeLimitBytes: txnLogSizeLimitKib > 0 ? txnLogSizeLimitKib * KIB : -1,
     preAllocSizeBytes: settings.getLong("preAllocSize") * KIB,
     forceSync: settings.isEnabledUnlessNo("forceSync"),
@@ -105,6 +108,7 @@ export function buildStorageOptions({
     txnLogSizeLimitBytes: disk.txnLogSizeLimitBytes,
     snapCount: disk.snapCount,
     snapSizeLimitBytes: disk.snapSizeLimitBytes,
+    isSnapSizeLimitAdaptive: disk.isSnapSizeLimitAdaptive,
     snapshot: {
       compression: disk.snapshotCompression,
       includeDigest: tree.digestEnabled,

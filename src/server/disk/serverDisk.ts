@@ -208,9 +208,12 @@ export class ServerDisk implements StorageListener {
     await this.storage.refreshSizes();
   }
 
+  canTakeSnapshot(): boolean {
+    return this.#stateMachines.core !== null && !this.#lifecycle.hasFailed;
+  }
+
   onSnapshotDue(): void {
-    if (this.#stateMachines.core !== null && !this.#lifecycle.hasFailed)
-      void this.#snapshotScheduler.requestSnapshot();
+    if (this.canTakeSnapshot()) void this.#snapshotScheduler.requestSnapshot();
   }
 
   #createSchedulerDeps(): SnapshotSchedulerDeps {

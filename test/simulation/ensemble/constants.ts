@@ -43,6 +43,7 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
   "storage/logReader.ts": { chunkBytes: [256] },
   "storage/startupRecovery.ts": { largeLogBytes: [1024] },
   "storage/automaticRepair.ts": { maxRepairs: [1] },
+  "storage/snapCountTrigger.ts": { minAdaptiveLimitBytes: [2048], logBytesPerSnapshotByte: [1] },
   "storage/snapshotReader.ts": { readChunkBytes: [200] },
   "storage/quarantineCorruptData.ts": { copyChunkBytes: [1000] },
   "storage/snappy.ts": { snappyBlockBytes: [512] },

@@ -223,6 +223,7 @@ function sampleStorageOptions(sampler: SettingSampler, digestEnabled: boolean): 
     txnLogSizeLimitBytes: sampler.pick("txnLogSizeLimit", 0, 2048),
     snapCount: sampler.pick("snapCount", 100, 20, 1000, 100_000),
     snapSizeLimitBytes: sampler.pick("snapSizeLimit", 0, 8192),
+    isSnapSizeLimitAdaptive: sampler.pickFlag("adaptiveSnapSizeLimit", true),
     snapshot: {
       compression: sampler.pick<"none" | "gz" | "snappy">(
         "snapshot.compression.method",

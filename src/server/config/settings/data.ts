@@ -48,7 +48,8 @@ export const storageSettings = {
     default: 4_194_304,
     description:
       "Amount of logged data between snapshots, randomized like `snapCount`. `0` or less disables this " +
-      "trigger.",
+      "trigger. Unless you set it, a small tree lowers the amount to 16 times the size of its last " +
+      "snapshot, but not below 512 MiB.",
   },
   "snapshot.compression.method": {
     kind: "prop",

@@ -36,6 +36,7 @@ interface Fixture {
   release(): void;
   /** One entry per snapshot slice: true if a caller was waiting for the snapshot to finish at that time. */
   readonly awaitedFlags: boolean[];
+  readonly server: { isServing: boolean };
   append(zxid: bigint): void;
 }
 
@@ -48,6 +49,7 @@ async function createFixture(
   const model = new StorageModel();
   const events: string[] = [];
   const awaitedFlags: boolean[] = [];
+  const server = { isServing: true };
   let resumeSnapshot = (): void => undefined;
   const resumePromise = isPaused
     ? new Promise<void>((resolve) => (resumeSnapshot = resolve))
@@ -69,6 +71,7 @@ async function createFixture(
       onSynced: (lastZxid) => void events.push(`synced ${lastZxid}`),
       onFatal: (error) => void events.push(`fatal ${error.message}`),
       onSnapshotDue: () => void events.push("due"),
+      canTakeSnapshot: () => server.isServing,
       warn: (message) => void events.push(`warn ${message}`),
       onProgress: () => undefined,
     },
@@ -79,7 +82,7 @@ async function createFixture(
     storage.append(zxid, body);
     model.apply(zxid, body);
   };
-  return { disk, storage, model, events, release: resumeSnapshot, awaitedFlags, append };
+  return { disk, storage, model, events, release: resumeSnapshot, awaitedFlags, server, append };
 }
 
 const listFileNames = async (disk: SimulatedDisk): Promise<string[]> =>
@@ -119,6 +122,14 @@ describe("DiskStorage with a long snapshot", () => {
       expect(await listFileNames(disk)).to.deep.equal(["log.1", "snapshot.0"]);
       expect((await createFixture(disk)).model.lastZxid).to.equal(1n);
     });
+
+  it("requests a canceled snapshot again with the next transaction", async () => {
+    const { storage, append, model, events } = await createFixture();
+    await Promise.all([storage.takeSnapshot(new PaddingSource(model, 4 * mebibyte), false), storage.drain()]);
+    append(1n);
+    append(2n);
+    expect(events).to.deep.equal(["due"]);
+  });
 
   it("cancels a queued snapshot on drain(), but not a later snapshot", async () => {
     const { storage, model } = await createFixture();
@@ -248,6 +259,31 @@ describe("DiskStorage", () => {
     expect(await storage.takeSnapshot(new ModelSnapshotSource(model))).to.equal(true);
     await storage.close();
     expect(await listFileNames(disk)).to.deep.equal(["log.1", "log.7", "snapshot.7"]);
+  });
+
+  for (const limit of [{ snapCount: 10 }, { snapCount: 1000, snapSizeLimitBytes: 400 }])
+    it(`counts replayed transactions toward the next snapshot with ${JSON.stringify(limit)}`, async () => {
+      const disk = new SimulatedDisk();
+      const allEvents: string[] = [];
+      for (let zxid = 1n; zxid <= 12n; zxid++) {
+        const { storage, append, model, events } = await createFixture(disk, false, limit);
+        if (zxid === 1n) await storage.takeSnapshot(new ModelSnapshotSource(model));
+        append(zxid);
+        await storage.close();
+        allEvents.push(...events);
+      }
+      expect(allEvents.slice(0, 2)).to.deep.equal(["synced 1", "synced 2"]);
+      expect(allEvents).to.include("due");
+    });
+
+  it("postpones a snapshot that is due until the server can take it", async () => {
+    const { append, events, server } = await createFixture();
+    server.isServing = false;
+    for (let zxid = 1n; zxid <= 8n; zxid++) append(zxid);
+    expect(events).not.to.include("due");
+    server.isServing = true;
+    append(9n);
+    expect(events).to.include("due");
   });
 
   it("allows only one snapshot at a time", async () => {
@@ -514,7 +550,7 @@ describe("SnapshotTrigger", () => {
       [0.5, 76],
       [0.999, 100],
     ]) {
-      const trigger = new SnapshotTrigger(100, 0, () => randomValue);
+      const trigger = new SnapshotTrigger({ ...options, snapCount: 100 }, () => randomValue);
       let count = 1;
       while (!trigger.add(1_000_000)) count++;
       expect(count).to.equal(expectedCount);
@@ -522,10 +558,22 @@ describe("SnapshotTrigger", () => {
   });
 
   it("fires once the logged bytes exceed the randomized size limit", () => {
-    const trigger = new SnapshotTrigger(100_000, 1000, () => 0);
+    const trigger = new SnapshotTrigger({ ...defaultStorageOptions, snapSizeLimitBytes: 1000 }, () => 0);
     expect([trigger.add(400), trigger.add(100), trigger.add(1)]).to.deep.equal([false, false, true]);
     trigger.reset();
     expect(trigger.add(500)).to.equal(false);
+  });
+
+  it("adapts the default size limit to the last snapshot", () => {
+    const getIntervalMib = (snapshotMib: number, isSnapSizeLimitAdaptive = true): number => {
+      const trigger = new SnapshotTrigger({ ...defaultStorageOptions, isSnapSizeLimitAdaptive }, () => 0);
+      trigger.onSnapshotWritten(snapshotMib * mebibyte);
+      let intervalMib = 0;
+      while (!trigger.add(mebibyte)) intervalMib++;
+      return intervalMib;
+    };
+    expect([1, 100, 1000].map((mib) => getIntervalMib(mib))).to.deep.equal([256, 800, 2048]);
+    expect(getIntervalMib(1, false)).to.equal(2048);
   });
 });
 

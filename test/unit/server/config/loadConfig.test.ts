@@ -103,6 +103,8 @@ describe("loadConfig", () => {
       ["dataLogDir=/l", (config) => config.disk.dataLogDir, "/l"],
       ["preAllocSize=16", (config) => config.disk.preAllocSizeBytes, 16384],
       ["", (config) => config.disk.snapSizeLimitBytes, 4294967296],
+      ["", (config) => config.disk.isSnapSizeLimitAdaptive, true],
+      ["snapSizeLimitInKb=4194304", (config) => config.disk.isSnapSizeLimitAdaptive, false],
       ["txnLogSizeLimitInKb=0", (config) => config.disk.txnLogSizeLimitBytes, -1],
       ["txnLogSizeLimitInKb=2", (config) => config.disk.txnLogSizeLimitBytes, 2048],
       ["snapCount=1", (config) => config.disk.snapCount, 2],

@@ -9,7 +9,7 @@ describe("StartupTimer", () => {
     timer.onSnapshotLoaded();
     timer.recordMetrics(
       metrics,
-      { lastZxid: 0n, snapshotZxid, txnCount, hadInitializeFile: false, hasLostLogs: false },
+      { lastZxid: 0n, snapshotZxid, txnCount, txnBytes: 0, hadInitializeFile: false, hasLostLogs: false },
       2,
     );
     const { dbinittime, startupSnapLoadTime, startupTxnsLoaded, startupTxnsLoadTime } = metrics.summaries;
