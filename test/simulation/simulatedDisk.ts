@@ -300,14 +300,14 @@ export class SimulatedDisk implements FileSystem {
   }
 
   /** Lists a directory. Like the real implementation, rejects if stat fails for a data file. */
-  async list(directory: string): Promise<DirectoryEntry[] | null> {
+  async list(directory: string, needsSizes = true): Promise<DirectoryEntry[] | null> {
     this.runMetadataOperation("list", directory);
     const dir = this.#directories.get(directory);
     if (dir === undefined) return null;
     const entries: DirectoryEntry[] = [];
     for (const [name, inode] of dir.entries) {
       if (isDataFile(name) && !this.#isVisible(`${directory}/${name}`)) continue;
-      entries.push({ name, size: inode.length });
+      entries.push({ name, size: needsSizes ? inode.length : Number.NaN });
     }
     return entries;
   }

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { stageFile } from "../../core/storage/atomicFile.ts";
 import { parseLogName } from "../../core/storage/fileNames.ts";
 import { datasync, writeAt } from "../../core/storage/fileSystem.ts";
-import { findDataFiles, type StorageDirs } from "../../core/storage/findDataFiles.ts";
+import { findDataFiles, listExistingDir, type StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { markLogsLost } from "../../core/storage/logDirectoryId.ts";
 import { delay, monotonicMs } from "../../node/realTime.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
@@ -109,7 +109,9 @@ export class RestartingMember implements RunningServer {
   /** Lists the newest snapshot, followed by the logs that can hold later transactions. */
   async #listNeededFiles(): Promise<string[]> {
     const { snapshots, logs } = await findDataFiles(nodeFileSystem, this.#storageDirs, false);
-    const writtenLogs = logs.filter(({ size }) => size > 0);
+    const entries = await listExistingDir(nodeFileSystem, this.#storageDirs.logs, true);
+    const writtenNames = new Set(entries.filter(({ size }) => size > 0).map(({ name }) => name));
+    const writtenLogs = logs.filter(({ name }) => writtenNames.has(name));
     const firstIndex = writtenLogs.findLastIndex(({ zxid }) => zxid <= (snapshots.at(0)?.zxid ?? 0n) + 1n);
     return [...snapshots.slice(0, 1), ...writtenLogs.slice(Math.max(firstIndex, 0))].map(({ name }) => name);
   }

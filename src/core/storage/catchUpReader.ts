@@ -1,8 +1,7 @@
 import { formatHex, getCounter, getEpoch } from "../../../protocol/zxidAndHex.ts";
 import type { CommittedProposal } from "./committedLog.ts";
-import { parseLogName, parseSnapshotName } from "./fileNames.ts";
-import { wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
-import { findDataFiles, listExistingDir, type LogFile, type StorageDirs } from "./findDataFiles.ts";
+import { getFileSize, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
+import { findDataFiles, type LogFile, type StorageDirs } from "./findDataFiles.ts";
 import { isZeroFilled, logHeaderBytes, parseRecord } from "./logFormat.ts";
 import { isNextZxid, readPreviousZxid, readRecordZxid } from "./logGapsAndDuplicates.ts";
 import { findLastWrittenLog } from "./logReader.ts";
@@ -65,15 +64,17 @@ export class CatchUpReader {
     const { logs, snapshots } = await findDataFiles(this.#fileSystem, dirs, false);
     const firstLog = logs.findLast(({ zxid }) => zxid <= afterZxid);
     if (firstLog === undefined) return false;
-    const isNewest = (name: string): boolean => name === snapshots.at(0)?.name;
-    const entries = await listExistingDir(this.#fileSystem, dirs.snapshots, isNewest);
-    const snapshotBytes = entries.find(({ name }) => isNewest(name))?.size ?? 0;
+    const getLogBytes = (log: LogFile): Promise<number> => getFileSize(this.#fileSystem, this.#getPath(log));
+    const snapshotBytes =
+      snapshots.length === 0
+        ? 0
+        : await getFileSize(this.#fileSystem, `${dirs.snapshots}/${snapshots[0].name}`);
     const maxBytes = sizeFactor === Infinity ? Infinity : sizeFactor * snapshotBytes;
     const isSameEpoch = getEpoch(afterZxid) === getEpoch(untilZxid);
     const minTxnCount = getCounter(untilZxid) - (isSameEpoch ? getCounter(afterZxid) : 0);
     if (minTxnCount * minTxnBytes > maxBytes) return false;
     // Searching a log for the learner's position must not cost more than sending the snapshot.
-    if (firstLog.size - preAllocBytes > Math.max(maxBytes, snapshotBytes)) return false;
+    if ((await getLogBytes(firstLog)) - preAllocBytes > Math.max(maxBytes, snapshotBytes)) return false;
 
     let start: LogPosition | null = null;
     let bytes = 0;
@@ -90,7 +91,8 @@ export class CatchUpReader {
     if (zxid < untilZxid && this.#position !== null) {
       const { log, offset } = this.#position;
       bytes += this.#fileBytes - offset;
-      for (const laterLog of logs) if (laterLog.zxid > log.zxid) bytes += laterLog.size;
+      for (const laterLog of logs)
+        if (laterLog.zxid > log.zxid && bytes <= maxBytes) bytes += await getLogBytes(laterLog);
     }
     await this.#moveTo(start);
     return bytes <= maxBytes;
@@ -173,16 +175,18 @@ export class CatchUpReader {
   }
 
   async #openNextLog(previous: LogPosition, isTorn: boolean): Promise<boolean> {
-    const logs = await this.#listLogs(
-      previous.lastZxid < previous.log.zxid ? previous.lastZxid : previous.log.zxid,
-    );
+    const logs = await this.#listLogs();
     const index = logs.findIndex(({ zxid }) => zxid > previous.log.zxid);
     if (index < 0) return false;
     const position = { ...previous, log: logs[index], offset: logHeaderBytes };
     await this.#moveTo(position);
     const previousZxid = this.#file && (await readPreviousZxid(this.#file, position.log));
     // If another process has purged the previous log, it may also have purged logs in between.
-    const isSuspect = isTorn || index === 0 || previous.hasPossibleGap || previous.offset === logHeaderBytes;
+    const isSuspect =
+      isTorn ||
+      logs[index - 1]?.zxid !== previous.log.zxid ||
+      previous.hasPossibleGap ||
+      previous.offset === logHeaderBytes;
     position.hasPossibleGap = previousZxid === null ? isSuspect : previousZxid > position.lastZxid;
     // If the header links the two logs, this server took any snapshot at the start of the epoch itself.
     if (previousZxid === position.lastZxid)
@@ -190,15 +194,8 @@ export class CatchUpReader {
     return true;
   }
 
-  /** May omit the files before `minZxid`, of which there can be thousands. */
-  async #listLogs(minZxid = 0n): Promise<readonly LogFile[]> {
-    const isNeeded = (name: string): boolean =>
-      (parseLogName(name) ?? parseSnapshotName(name)?.zxid ?? minZxid) >= minZxid;
-    const fileSystem: FileSystem = {
-      ...this.#fileSystem,
-      list: (dir) => this.#fileSystem.list(dir, isNeeded),
-    };
-    const { logs, snapshots } = await findDataFiles(fileSystem, this.#options.dirs, false);
+  async #listLogs(): Promise<readonly LogFile[]> {
+    const { logs, snapshots } = await findDataFiles(this.#fileSystem, this.#options.dirs, false);
     this.#snapshotZxids = snapshots.map(({ zxid }) => zxid);
     return logs;
   }

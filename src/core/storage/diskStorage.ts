@@ -502,12 +502,12 @@ export class DiskStorage implements ServerStorage {
     const hasSeparateLogDir = dirs.logs !== dirs.snapshots;
     let snapshotBytes = 0;
     let logBytes = 0;
-    for (const { name, size } of await listExistingDir(fileSystem, dirs.snapshots)) {
+    for (const { name, size } of await listExistingDir(fileSystem, dirs.snapshots, true)) {
       if (!hasSeparateLogDir && parseLogName(name) !== null) logBytes += size;
       else snapshotBytes += size;
     }
     if (hasSeparateLogDir)
-      for (const { size } of await listExistingDir(fileSystem, dirs.logs)) logBytes += size;
+      for (const { size } of await listExistingDir(fileSystem, dirs.logs, true)) logBytes += size;
     this.#snapshotBytes = snapshotBytes;
     this.#logBytes = logBytes;
   }

@@ -32,8 +32,6 @@ export interface FileHandle extends ReadableFile {
  */
 export type OpenMode = "r" | "r+" | "w" | "wx";
 
-export type NameFilter = (name: string) => boolean;
-
 /** A file in a directory. */
 export interface DirectoryEntry {
   readonly name: string;
@@ -54,14 +52,23 @@ export interface FileSystem {
    * Lists the files in a directory, or resolves to null if the directory does not exist. Rejects if `stat`
    * fails for a data file (`isDataFile`), because the file may still exist.
    *
-   * @param isNeeded Lets the listing omit other files, which saves a `stat` for each of them.
+   * @param needsSizes If false, a size may be NaN, which saves a `stat` for each of thousands of old files.
    */
-  list(directory: string, isNeeded?: NameFilter): Promise<DirectoryEntry[] | null>;
+  list(directory: string, needsSizes?: boolean): Promise<DirectoryEntry[] | null>;
   makeDirectory(directory: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
   /** Syncs file creations, renames and removals in the directory to disk. */
   syncDirectory(directory: string): Promise<void>;
+}
+
+export async function getFileSize(fileSystem: FileSystem, path: string): Promise<number> {
+  const file = await fileSystem.open(path, "r");
+  try {
+    return await file.size();
+  } finally {
+    await file.close();
+  }
 }
 
 /** Writes all of `bytes` at a position. */
@@ -115,7 +122,7 @@ export function wrapDiskErrors(fileSystem: FileSystem, code: DiskErrorCode): Fil
         createDiskError(operation, path, error, code),
       );
     },
-    list: (directory, isNeeded) => wrapErrors("read", directory, fileSystem.list(directory, isNeeded)),
+    list: (directory, needsSizes) => wrapErrors("read", directory, fileSystem.list(directory, needsSizes)),
     makeDirectory: (directory) => wrapErrors("create", directory, fileSystem.makeDirectory(directory)),
     rename: (from, to) => wrapErrors("rename", from, fileSystem.rename(from, to)),
     remove: (path) => wrapErrors("remove", path, fileSystem.remove(path)),

@@ -126,7 +126,7 @@ export function omitSyncs(fileSystem: FileSystem): FileSystem {
         close: () => file.close(),
       };
     },
-    list: (directory, isNeeded) => fileSystem.list(directory, isNeeded),
+    list: (directory, needsSizes) => fileSystem.list(directory, needsSizes),
     makeDirectory: (directory) => fileSystem.makeDirectory(directory),
     rename: (from, to) => fileSystem.rename(from, to),
     remove: (path) => fileSystem.remove(path),

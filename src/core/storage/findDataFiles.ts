@@ -7,7 +7,7 @@ import {
   shutdownRecordFileName,
   type SnapshotCompression,
 } from "./fileNames.ts";
-import type { DirectoryEntry, FileSystem, NameFilter } from "./fileSystem.ts";
+import type { DirectoryEntry, FileSystem } from "./fileSystem.ts";
 
 /** The version-2 directories for snapshots and logs. They are the same if dataLogDir is not set. */
 export interface StorageDirs {
@@ -30,7 +30,6 @@ export interface SnapshotFile {
 export interface LogFile {
   readonly name: string;
   readonly zxid: bigint;
-  readonly size: number;
 }
 
 /**
@@ -93,9 +92,9 @@ export async function findDataFiles(
     if (parsedName !== null && parsedName.zxid >= 0n) snapshots.push({ name, ...parsedName });
   }
   const logs: LogFile[] = [];
-  for (const { name, size } of logEntries) {
+  for (const { name } of logEntries) {
     const zxid = parseLogName(name);
-    if (zxid !== null) logs.push({ name, zxid, size });
+    if (zxid !== null) logs.push({ name, zxid });
   }
   snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
   logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
@@ -133,7 +132,7 @@ async function listOrCreateDir(
 
 async function listDataDir(fileSystem: FileSystem, directory: string): Promise<DirectoryEntry[] | null> {
   try {
-    return await fileSystem.list(directory);
+    return await fileSystem.list(directory, false);
   } catch (error) {
     throw new ZabraError(
       `cannot read the data directory ${directory}: ${getErrorMessage(error)}`,
@@ -145,14 +144,14 @@ async function listDataDir(fileSystem: FileSystem, directory: string): Promise<D
 
 /**
  * Lists a directory that was found or created at startup. Rejects if the directory has disappeared, because
- * treating it as empty would be unsafe.
+ * treating it as empty would be unsafe. See `FileSystem.list` for `needsSizes`.
  */
 export async function listExistingDir(
   fileSystem: FileSystem,
   directory: string,
-  isNeeded?: NameFilter,
+  needsSizes = false,
 ): Promise<DirectoryEntry[]> {
-  const entries = await fileSystem.list(directory, isNeeded);
+  const entries = await fileSystem.list(directory, needsSizes);
   if (entries !== null) return entries;
   throw new ZabraError(
     `the data directory ${directory} existed at startup but is now missing`,
@@ -167,7 +166,7 @@ export async function isFileListed(
   directory: string,
   name: string,
 ): Promise<boolean> {
-  const entries = await listExistingDir(fileSystem, directory, (otherName) => otherName === name);
+  const entries = await listExistingDir(fileSystem, directory);
   return entries.some((entry) => entry.name === name);
 }
 

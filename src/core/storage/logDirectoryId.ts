@@ -12,6 +12,7 @@ import {
   findDataFiles,
   isFileListed,
   listExistingDir,
+  type LogFile,
   type StorageDirs,
   type StorageFiles,
 } from "./findDataFiles.ts";
@@ -28,7 +29,7 @@ export async function markLogsLost(fileSystem: FileSystem, { snapshots }: Storag
 export async function hasCompleteLogs(fileSystem: FileSystem, dirs: StorageDirs): Promise<boolean> {
   const expectedId = await readTextFile(fileSystem, dirs.snapshots, expectedDirectoryIdFileName);
   if (expectedId === null) return true;
-  if ((await fileSystem.list(dirs.logs)) === null) return false;
+  if ((await fileSystem.list(dirs.logs, false)) === null) return false;
   const id = await readTextFile(fileSystem, dirs.logs, directoryIdFileName);
   if (id !== null) return id === expectedId;
   const { logs } = await findDataFiles(fileSystem, dirs, false);
@@ -139,7 +140,9 @@ export class LogDirectory {
     const path = `${this.#dirs.logs}/${directoryIdFileName}`;
     const id = await readExistingTextFile(this.#disk, path).catch(() => null);
     const isReplaced =
-      id === null ? (await this.#disk.list(this.#dirs.logs).catch(() => [])) === null : id !== this.#id;
+      id === null
+        ? (await this.#disk.list(this.#dirs.logs, false).catch(() => [])) === null
+        : id !== this.#id;
     if (isReplaced) throw this.#createReplacedError();
   }
 
@@ -175,7 +178,7 @@ export class LogDirectory {
     await this.#expectId(fileSystem);
     this.#isComplete = true;
     const record = this.#newestLog;
-    const newestLog = await this.#findNewestLog(fileSystem, parseLogName(record ?? "") ?? 0n);
+    const newestLog = await this.#findNewestLog(fileSystem);
     // A log that was created during the listing has already been recorded.
     if (this.#newestLog === record) this.#recordNewestLog(newestLog ?? "none");
   }
@@ -189,14 +192,13 @@ export class LogDirectory {
     );
   }
 
-  /** Inspects the logs before `expectedZxid` only if there is no later log, because an election waits. */
-  async #findNewestLog(fileSystem: FileSystem, expectedZxid: bigint): Promise<string | undefined> {
-    const getZxid = (name: string): bigint => parseLogName(name) ?? -1n;
-    const isCandidate = (name: string): boolean => getZxid(name) >= expectedZxid;
-    const entries = await listExistingDir(fileSystem, this.#dirs.logs, isCandidate);
-    const names = entries.map(({ name }) => name).filter(isCandidate);
-    if (names.length > 0) return names.reduce((a, b) => (getZxid(a) > getZxid(b) ? a : b));
-    return expectedZxid > 0n ? this.#findNewestLog(fileSystem, 0n) : undefined;
+  async #findNewestLog(fileSystem: FileSystem): Promise<string | undefined> {
+    let newestLog: LogFile | undefined;
+    for (const { name } of await listExistingDir(fileSystem, this.#dirs.logs)) {
+      const zxid = parseLogName(name) ?? -1n;
+      if (zxid > (newestLog?.zxid ?? -1n)) newestLog = { name, zxid };
+    }
+    return newestLog?.name;
   }
 
   /**

@@ -87,13 +87,9 @@ export async function purgeDataDirs(
   isRetainable: (zxid: bigint) => boolean,
 ): Promise<readonly RemovedFile[]> {
   const fileSystem = wrapDiskErrors(disk, "FAILED_DISK");
-  const snapshotEntries = await listExistingDir(
-    fileSystem,
-    dirs.snapshots,
-    (name) => parseSnapshotName(name) !== null,
-  );
+  const snapshotEntries = await listExistingDir(fileSystem, dirs.snapshots);
   const snapshotNames = snapshotEntries.map(({ name }) => name);
-  const logEntries = await listExistingDir(fileSystem, dirs.logs, (name) => parseLogName(name) !== null);
+  const logEntries = await listExistingDir(fileSystem, dirs.logs);
   const logNames = logEntries.map(({ name }) => name);
   const completeSnapshotNames = new Set<string>();
   for (const { name, zxid } of parseSnapshotNames(snapshotNames)) {

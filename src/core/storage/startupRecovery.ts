@@ -4,7 +4,14 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
 import { SnapshotError } from "./errors.ts";
 import { expectedDirectoryIdFileName, shutdownRecordFileName } from "./fileNames.ts";
-import { datasync, startDatasync, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
+import {
+  datasync,
+  getFileSize,
+  startDatasync,
+  wrapDiskErrors,
+  type FileHandle,
+  type FileSystem,
+} from "./fileSystem.ts";
 import { consumeFinalSnapshot, readShutdown } from "./finalSnapshot.ts";
 import {
   findDataFiles,
@@ -64,13 +71,14 @@ export async function replayLogs(
   for (const [i, log] of neededLogs.entries()) {
     const path = paths[i];
     const isNewestLog = i === neededLogs.length - 1;
-    if (neededLogs.length > 1 || log.size > largeLogBytes) listener.onProgress(`replaying log ${log.name}`);
     const file = await fileSystem.open(path, isNewestLog ? "r+" : "r");
     // Sync the newest log concurrently with the replay. Each older log was synced before the next one was
     // started.
     const syncPromise = isNewestLog ? startDatasync(file) : Promise.resolve();
     let scan: LogScan;
     try {
+      if (neededLogs.length > 1 || (await file.size()) > largeLogBytes)
+        listener.onProgress(`replaying log ${log.name}`);
       const previousZxid = await readPreviousZxid(file, log);
       const gapError = checkPreviousZxid(path, log, previousZxid, orderChecker.lastZxid);
       // Digests do not cover sessions, so they excuse a gap only if the operator trusts a missing snapshot.
@@ -188,6 +196,8 @@ export interface RecoveryResult {
   readonly txnCount: number;
   /** Total size of those transactions. */
   readonly txnBytes: number;
+  /** Number of snapshots and logs in the directories. */
+  readonly fileCount: number;
   /** Whether the operator created the `initialize` file. Recovery deletes the file. */
   readonly hadInitializeFile: boolean;
   /** Whether this member lost its logs and has not synced with a leader since. See `logDirectoryId.ts`. */
@@ -224,6 +234,7 @@ export async function recover(
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
   const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
+  const fileCount = files.snapshots.length + logs.length;
   const shutdown = await readShutdown(fileSystem, dirs, { ...files, logs }, options.maxJuteLength);
   const finalSnapshot = shutdown?.snapshot ?? null;
   const snapshots =
@@ -259,7 +270,15 @@ export async function recover(
     snapshotSink.finishSnapshot(0n);
     if (logs.length === 0) await warnIfMisnamedSnapshot(fileSystem, dirs.snapshots, listener);
     if (!hasDatabase)
-      return { lastZxid: -1n, snapshotZxid: null, txnCount: 0, txnBytes: 0, hadInitializeFile, hasLostLogs };
+      return {
+        lastZxid: -1n,
+        snapshotZxid: null,
+        txnCount: 0,
+        txnBytes: 0,
+        fileCount,
+        hadInitializeFile,
+        hasLostLogs,
+      };
   }
   const newerSnapshots = failedSnapshots.filter(
     ({ name, zxid }) => zxid !== loadedZxid && name !== finalSnapshot?.name,
@@ -294,7 +313,7 @@ export async function recover(
     await fileSystem.remove(`${dirs.snapshots}/${shutdownRecordFileName}`);
   await fileSystem.syncDirectory(dirs.snapshots);
   if (dirs.logs !== dirs.snapshots) await fileSystem.syncDirectory(dirs.logs);
-  return { ...replayResult, snapshotZxid: loadedZxid, hadInitializeFile, hasLostLogs };
+  return { ...replayResult, snapshotZxid: loadedZxid, fileCount, hadInitializeFile, hasLostLogs };
 }
 
 /**
@@ -369,7 +388,7 @@ async function removeEmptyNewestLog(
   const remainingLogs = [...logs];
   for (
     let newestLog = remainingLogs.at(-1);
-    newestLog !== undefined && newestLog.size === 0;
+    newestLog !== undefined && (await getFileSize(fileSystem, `${dirs.logs}/${newestLog.name}`)) === 0;
     newestLog = remainingLogs.at(-1)
   ) {
     listener.warn(`removing empty log ${dirs.logs}/${newestLog.name}`, { code: "TORN_LOG" });

@@ -17,22 +17,30 @@ import {
   type DirectoryEntry,
   type FileHandle,
   type FileSystem,
-  type NameFilter,
 } from "../../core/storage/fileSystem.ts";
 import { fsyncDirectory, writeFully, type WarningHandler } from "../../node/durableWrites.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import { getErrorMessage, toError } from "../../util/errorInspection.ts";
 import { createFileOps } from "./platformFileOps.ts";
 
+interface NamedEntry {
+  readonly name: string;
+  /** False for a symlink, whatever its target. */
+  isFile(): boolean;
+}
+
 /** The Node functions used to list a directory. Tests replace them to inject faults. */
 export interface DirectoryOps {
-  readdir(directory: string): Promise<string[]>;
+  readdir(directory: string): Promise<readonly NamedEntry[]>;
   stat(path: string): Promise<{ isFile(): boolean; readonly size: number }>;
 }
 
 /** Uses less CPU time than the function in `node:fs/promises`. */
 const stat = promisify(statWithCallback);
-const nodeDirectoryOps: DirectoryOps = { readdir, stat };
+export const nodeDirectoryOps: DirectoryOps = {
+  readdir: (directory) => readdir(directory, { withFileTypes: true }),
+  stat,
+};
 
 /** Limits how many `stat` calls a log write can queue behind in the thread pool. */
 const maxConcurrentStats = 64;
@@ -45,11 +53,15 @@ const maxConcurrentStats = 64;
 export async function listDirectory(
   directory: string,
   ops: DirectoryOps = nodeDirectoryOps,
-  isNeeded: NameFilter = () => true,
+  needsSizes = true,
 ): Promise<DirectoryEntry[] | null> {
-  const names = (await readEntryNames(directory, ops))?.filter(isNeeded);
-  if (names === undefined) return null;
+  const namedEntries = await readEntries(directory, ops);
+  if (namedEntries === null) return null;
   const entries: DirectoryEntry[] = [];
+  const names: string[] = [];
+  for (const entry of namedEntries)
+    if (needsSizes || !entry.isFile()) names.push(entry.name);
+    else entries.push({ name: entry.name, size: Number.NaN });
   const missingNames: string[] = [];
   for (let start = 0; start < names.length; start += maxConcurrentStats) {
     const batch = names.slice(start, start + maxConcurrentStats);
@@ -60,7 +72,7 @@ export async function listDirectory(
     }
   }
   if (missingNames.length === 0) return entries;
-  const currentNames = new Set(await ops.readdir(directory));
+  const currentNames = new Set((await ops.readdir(directory)).map(({ name }) => name));
   for (const name of missingNames) {
     if (!currentNames.has(name)) continue;
     const entry = await statEntry(directory, name, ops);
@@ -74,7 +86,7 @@ export async function listDirectory(
   return entries;
 }
 
-async function readEntryNames(directory: string, ops: DirectoryOps): Promise<string[] | null> {
+async function readEntries(directory: string, ops: DirectoryOps): Promise<readonly NamedEntry[] | null> {
   try {
     return await ops.readdir(directory);
   } catch (error) {
@@ -138,7 +150,7 @@ export function createFileSystem(canBlock: (() => boolean) | null, warn?: Warnin
         );
       return new NodeFileHandle(await open(path, mode, onRetry), isLog ? canBlock : null);
     },
-    list: (directory, isNeeded) => listDirectory(directory, nodeDirectoryOps, isNeeded),
+    list: (directory, needsSizes) => listDirectory(directory, nodeDirectoryOps, needsSizes),
     makeDirectory: (directory) => ensureDirectory(resolve(directory), warn),
     rename,
     remove: removeFile,

@@ -39,6 +39,9 @@ import { SnapshotScheduler, type SnapshotSchedulerDeps } from "./snapshotSchedul
 /** The modules that a server needs to persist its data to disk. */
 export type DiskBackend = typeof import("./diskBackend.ts");
 
+/** With more files than this, startup does not wait for their sizes, which only monitoring needs. */
+const maxAwaitedFileCount = 1000;
+
 /**
  * The storage of a running server. Notifies `ZooKeeperServer` or `QuorumPeer` of completed log syncs, takes
  * snapshots and purges old files.
@@ -205,7 +208,11 @@ export class ServerDisk implements StorageListener {
     await this.#autopurge?.purgeNow();
     const source = createInitialSnapshot(data);
     if (source !== null) await this.#timeSnapshot(data.metrics, this.storage.takeSnapshot(source));
-    await this.storage.refreshSizes();
+    const refresh = this.storage.refreshSizes();
+    if ((data.recovery?.fileCount ?? 0) <= maxAwaitedFileCount) return refresh;
+    refresh.catch((error: unknown) =>
+      this.warn(`cannot measure the data directories: ${getErrorMessage(error)}`),
+    );
   }
 
   canTakeSnapshot(): boolean {

@@ -379,13 +379,13 @@ describe("DiskStorage", () => {
     await readZxids(reader, 2n, 3n);
     const list = disk.list.bind(disk);
     const inspectedNames = new Set<string>();
-    disk.list = async (directory, isNeeded = (_name: string): boolean => true) => {
-      const entries = ((await list(directory)) ?? []).filter(({ name }) => isNeeded(name));
-      for (const { name } of entries) inspectedNames.add(name);
+    disk.list = async (directory, needsSizes = true) => {
+      const entries = (await list(directory, needsSizes)) ?? [];
+      if (needsSizes) for (const { name } of entries) inspectedNames.add(name);
       return entries;
     };
     expect(await readZxids(reader, 3n, 5n)).to.deep.equal([4n, 5n]);
-    expect([...inspectedNames]).to.have.members(["log.3", "log.4", "log.5"]);
+    expect([...inspectedNames]).to.deep.equal([]);
   });
 
   it("reads a long backlog in bounded batches", async () => {

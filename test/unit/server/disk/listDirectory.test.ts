@@ -1,11 +1,12 @@
 import { mkdtempSync, renameSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { readdir, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { expect } from "chai";
 import { LogDirectory } from "../../../../src/core/storage/logDirectoryId.ts";
 import {
   listDirectory,
+  nodeDirectoryOps,
   nodeFileSystem,
   type DirectoryOps,
 } from "../../../../src/server/disk/nodeFileSystem.ts";
@@ -35,7 +36,7 @@ describe("listDirectory", () => {
   ): DirectoryOps {
     let remainingFailures = failureCount;
     return {
-      readdir,
+      ...nodeDirectoryOps,
       stat: (path) => {
         if (basename(path) !== "log.1" || remainingFailures === 0) return stat(path);
         remainingFailures--;
@@ -49,7 +50,7 @@ describe("listDirectory", () => {
     const names = Array.from({ length: 1000 }, (_, index) => `log.${index}`);
     let [pendingCount, roundTripCount] = [0, 0];
     const entries = await listDirectory(dir, {
-      readdir: async () => names,
+      readdir: async () => names.map((name) => ({ name, isFile: () => true })),
       stat: async () => {
         if (pendingCount++ === 0) roundTripCount++;
         await Promise.resolve();
@@ -61,19 +62,18 @@ describe("listDirectory", () => {
     expect(roundTripCount).to.be.within(2, 20);
   });
 
-  it("inspects no old log when a member completes an election", async () => {
+  it("inspects no old log when a member starts or completes an election", async () => {
     const dirs = { snapshots: join(dir, "snapshots"), logs: dir };
     rmSync(join(dir, "snapshot.0"));
     writeFileSync(join(dir, "log.2"), "123");
-    let ops = createFailingOps("EIO", 0);
+    const ops = createFailingOps("EIO", Infinity);
     const logDirectory = new LogDirectory(
-      { ...nodeFileSystem, list: (directory, isNeeded) => listDirectory(directory, ops, isNeeded) },
+      { ...nodeFileSystem, list: (directory, needsSizes) => listDirectory(directory, ops, needsSizes) },
       dirs,
       Math.random,
     );
     await logDirectory.findFiles(true);
     logDirectory.onLogCreated("log.2");
-    ops = createFailingOps("EIO", Infinity);
     writeFileSync(join(dir, "log.10"), "123");
     await logDirectory.markComplete();
     await logDirectory.drained;
@@ -102,7 +102,7 @@ describe("listDirectory", () => {
     skipUnless(this, "symlinks");
     renameSync(join(dir, "log.1"), join(dir, "kept"));
     symlinkSync(join(dir, "off/log.1"), join(dir, "log.1"));
-    expect(await getErrorMessage(listDirectory(dir))).to.match(
+    expect(await getErrorMessage(listDirectory(dir, nodeDirectoryOps, false))).to.match(
       /log\.1 is listed in its directory.*mount or restore/,
     );
     rmSync(join(dir, "log.1"));

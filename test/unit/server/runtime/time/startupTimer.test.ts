@@ -9,7 +9,15 @@ describe("StartupTimer", () => {
     timer.onSnapshotLoaded();
     timer.recordMetrics(
       metrics,
-      { lastZxid: 0n, snapshotZxid, txnCount, txnBytes: 0, hadInitializeFile: false, hasLostLogs: false },
+      {
+        lastZxid: 0n,
+        snapshotZxid,
+        txnCount,
+        txnBytes: 0,
+        fileCount: 1,
+        hadInitializeFile: false,
+        hasLostLogs: false,
+      },
       2,
     );
     const { dbinittime, startupSnapLoadTime, startupTxnsLoaded, startupTxnsLoadTime } = metrics.summaries;
