@@ -85,14 +85,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} open file descriptors, more than 85% of its limit"
 
+      # The second condition covers members that do not report their memory limits, such as Apache ZooKeeper.
       - alert: ZooKeeperHeapFull
         expr: |
-          jvm_memory_bytes_used{job="zookeeper", area="heap"}
-            > 0.85 * jvm_memory_bytes_max{job="zookeeper", area="heap"}
+          zabra_memory_used_bytes{job="zookeeper"} > 0.8 * zabra_memory_limit_bytes{job="zookeeper"}
+            or (
+              jvm_memory_bytes_used{job="zookeeper", area="heap"}
+                > 0.85 * jvm_memory_bytes_max{job="zookeeper", area="heap"}
+              unless on (job, instance) zabra_memory_limit_bytes{job="zookeeper"}
+            )
         for: 5m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} uses more than 85% of its heap, and will soon reject writes that add data"
+          summary: >-
+            {{ $labels.instance }} is close to its {{ or $labels.limit $labels.area }} memory limit, and will soon reject
+            writes that add data
 
       - alert: ZooKeeperTreesDiffer
         expr: increase(digest_mismatches_count{job="zookeeper"}[10m]) > 0

@@ -1,5 +1,12 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { expect } from "chai";
+import { runCli } from "../cli/cliProcess.ts";
+import { findFreePorts } from "../harness/freePorts.ts";
+import { sendHttpRequest } from "../harness/httpClient.ts";
 import { LimitedServer } from "../harness/limitedServer.ts";
+import { join, toForwardSlashes } from "../harness/portablePaths.ts";
+import { getSampleValue, parsePrometheus } from "../harness/prometheusText.ts";
 import { encodeCreateBody, encodeInt, encodeString, RawClient } from "../harness/rawClient.ts";
 
 const memoryLimitMb = 96;
@@ -41,5 +48,47 @@ describe("a server with an -Xmx memory limit", function () {
   it("does not count collectible garbage toward the limit", async () => {
     for (let i = 0; i < 250; i++)
       expect([await createZnode("/a"), await deleteZnode("/a")]).to.deep.equal([0, 0]);
+  });
+});
+
+describe("monitoring a server with an -Xmx memory limit", function () {
+  this.timeout(60_000);
+
+  it("shows in the metrics and the doctor that znodes have filled the memory", async () => {
+    const dir = mkdtempSync(join(tmpdir(), "zabra-xmx-"));
+    const configFile = join(dir, "zoo.cfg");
+    const [clientPort, adminPort, metricsPort] = await findFreePorts(3);
+    const lines = [
+      `dataDir=${toForwardSlashes(dir)}`,
+      `clientPort=${clientPort}`,
+      `admin.serverPort=${adminPort}`,
+      "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+      `metricsProvider.httpPort=${metricsPort}`,
+    ];
+    writeFileSync(configFile, lines.join("\n"));
+    const server = new LimitedServer([configFile], { jvmFlags: `-Xmx${memoryLimitMb}m` });
+    const client = await RawClient.open(await server.ready);
+    try {
+      await client.connect();
+      for (let count = 0, code = 0; code !== quotaExceededCode; count++)
+        code = (await client.request(1, createOpCode, encodeCreateBody(`/${count}`, Buffer.alloc(dataBytes))))
+          .err;
+      const families = parsePrometheus((await sendHttpRequest(metricsPort, "/metrics")).body);
+      const limitBytes = memoryLimitMb * 2 ** 20;
+      for (const [usedName, limitName, labels] of [
+        ["zabra_memory_used_bytes", "zabra_memory_limit_bytes", { limit: "java_heap" }],
+        ["jvm_memory_bytes_used", "jvm_memory_bytes_max", { area: "heap" }],
+      ] as const) {
+        expect(getSampleValue(families, limitName, labels), limitName).to.equal(limitBytes);
+        expect(getSampleValue(families, usedName, labels), usedName).to.be.above(0.8 * limitBytes);
+      }
+      const { healthy, findings } = JSON.parse((await runCli("doctor", configFile, "--json")).stdout);
+      expect(healthy).to.equal(false);
+      expect(findings.map(({ kind }: { kind: string }) => kind)).to.include("memory");
+    } finally {
+      client.close();
+      await server.stop();
+      rmSync(dir, { recursive: true });
+    }
   });
 });

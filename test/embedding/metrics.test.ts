@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +11,7 @@ import { sendHttpRequest, type HttpResponse } from "../harness/httpClient.ts";
 import { getSampleValue, parsePrometheus } from "../harness/prometheusText.ts";
 import { encodeCreateBody, encodeString, Op, RawClient } from "../harness/rawClient.ts";
 
+const { version } = JSON.parse(await readFile(new URL("../../package.json", import.meta.url), "utf8"));
 const providerClassName = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 const exporterConfig = {
   "metricsProvider.className": providerClassName,
@@ -128,6 +129,12 @@ describe("the Prometheus exporter", () => {
       expect(getValue(`${name}_bucket`, { le: "+Inf" }), name).to.equal(getValue(`${name}_count`));
     }
     expect(getValue("zabra_ready")).to.equal(1);
+    expect(getValue("zabra_build_info", { version })).to.equal(1);
+    for (const limit of ["machine", "js_heap"])
+      expect(getValue("zabra_memory_used_bytes", { limit })).to.be.within(
+        1,
+        getValue("zabra_memory_limit_bytes", { limit }),
+      );
     expect(getValue("zabra_role", { role: "standalone" })).to.equal(1);
     client.close();
   });

@@ -62,6 +62,16 @@ tests:
       - { series: 'max_file_descriptor_count{job="zookeeper", instance="a"}', values: "1000x80" }
       - { series: 'jvm_memory_bytes_used{job="zookeeper", instance="a", area="heap"}', values: "900x80" }
       - { series: 'jvm_memory_bytes_max{job="zookeeper", instance="a", area="heap"}', values: "1000x80" }
+      - {
+          series: 'zabra_memory_used_bytes{job="zookeeper", instance="b", limit="java_heap"}',
+          values: "810x80",
+        }
+      - {
+          series: 'zabra_memory_limit_bytes{job="zookeeper", instance="b", limit="java_heap"}',
+          values: "1000x80",
+        }
+      - { series: 'jvm_memory_bytes_used{job="zookeeper", instance="b", area="heap"}', values: "900x80" }
+      - { series: 'jvm_memory_bytes_max{job="zookeeper", instance="b", area="heap"}', values: "1000x80" }
       - { series: 'digest_mismatches_count{job="zookeeper", instance="a"}', values: "0+1x80" }
       - { series: 'zabra_repairs{job="zookeeper", instance="a"}', values: "1x80" }
       - series: zabra_certificate_expiration_timestamp_seconds{job="zookeeper", instance="a", shown_to="clients"}
@@ -82,7 +92,7 @@ tests:
           - { labels: '{alertname="ZooKeeperRequestsWait"}', value: 1 }
           - { labels: '{alertname="ZooKeeperRefusesClients"}', value: 1 }
           - { labels: '{alertname="ZooKeeperFilesRunOut"}', value: 1 }
-          - { labels: '{alertname="ZooKeeperHeapFull"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperHeapFull"}', value: 2 }
           - { labels: '{alertname="ZooKeeperTreesDiffer"}', value: 1 }
           - { labels: '{alertname="ZooKeeperRepaired"}', value: 1 }
           - { labels: '{alertname="ZooKeeperCertificateEnds"}', value: 1 }

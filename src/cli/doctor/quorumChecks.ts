@@ -15,6 +15,7 @@ import { findCertificateProblem, type CertificateProblem } from "../../server/tl
 import { checkHealth, type LeaderlessState } from "../health/healthcheckCommand.ts";
 import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { checkCertificate } from "./certificateChecks.ts";
+import { checkHealthConditions } from "./healthChecks.ts";
 import type { Finding } from "./reportFormat.ts";
 
 /** The znode that stores the ensemble's configuration. */
@@ -128,7 +129,8 @@ interface PeerProbeResult {
 
 /**
  * Finds problems that prevent leader election: certificates that members reject and, if the server is running
- * without a leader, peers that do not respond. Also reports a recent disconnect caused by a lease.
+ * without a leader, peers that do not respond. Also reports the server's other health conditions, and a recent
+ * disconnect caused by a lease.
  */
 export async function checkQuorum(config: ServerConfig, isRunning: boolean): Promise<Finding[]> {
   const { ensemble } = config;
@@ -158,8 +160,8 @@ export async function checkQuorum(config: ServerConfig, isRunning: boolean): Pro
   );
   const findings = [...(certificateFinding === null ? [] : [certificateFinding]), ...rejectionFindings];
   if (!isRunning || findings.some(({ weight }) => weight === "refused")) return findings;
-  const { leaderless, lastLeaseDisconnect } = await checkHealth(config);
-  findings.push(...checkLeaseDisconnect(lastLeaseDisconnect));
+  const { leaderless, lastLeaseDisconnect, conditions } = await checkHealth(config);
+  findings.push(...checkHealthConditions(conditions), ...checkLeaseDisconnect(lastLeaseDisconnect));
   return leaderless === undefined ? findings : [...findings, createNoLeaderFinding(leaderless, results)];
 }
 

@@ -16,6 +16,7 @@ export type FindingKind =
   | "epochs"
   | "folder"
   | "member"
+  | "memory"
   | "missing-log"
   | "missing-snapshot"
   | "owner"

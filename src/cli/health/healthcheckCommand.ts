@@ -1,6 +1,6 @@
 import { request as requestHttp, type IncomingMessage } from "node:http";
 import type { SecureContextOptions } from "node:tls";
-import { noLeaderPrefix, type HealthCode } from "../../core/metrics/healthChecks.ts";
+import { noLeaderPrefix, type HealthCode, type HealthReason } from "../../core/metrics/healthChecks.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { LeaseDisconnect } from "../../server/admin/healthRoutes.ts";
 import type {
@@ -35,6 +35,8 @@ interface HealthResult {
   /** Set if the server is running without a leader. */
   readonly leaderless?: LeaderlessState | undefined;
   readonly lastLeaseDisconnect?: LeaseDisconnect | undefined;
+  /** The conditions that the AdminServer reported. */
+  readonly conditions?: readonly HealthReason[];
 }
 
 /** Why a running server has no leader. */
@@ -217,6 +219,7 @@ function evaluateHealthResponse(
     message: [isHealthy ? state : `not ${state}`, ...reasons].join("\n"),
     leaderless: getLeaderlessState(response),
     lastLeaseDisconnect: response.lastLeaseDisconnect,
+    conditions: response.codes.map((code, index) => ({ code, text: reasons[index] })),
   };
 }
 

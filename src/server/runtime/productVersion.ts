@@ -13,7 +13,7 @@ export function formatVersion(): string {
  * Reads the version from package.json, whose relative path differs between the source tree and the built
  * modules.
  */
-function getPackageVersion(): string {
+export function getPackageVersion(): string {
   if (typeof PACKAGE_VERSION === "string") return PACKAGE_VERSION;
   for (const path of ["../../package.json", "../../../package.json", "../../../../package.json"]) {
     try {

@@ -8,6 +8,7 @@ import type { ClientListener } from "../../net/clientListener.ts";
 import type { ElectionHistory } from "../../peers/electionHistory.ts";
 import type { UnlistedObserver } from "../../peers/memberDeps.ts";
 import type { ServerContext } from "../../runtime/context.ts";
+import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";
 
 /** The components from which server health is computed. Reading them is cheap and has no side effects. */
@@ -16,7 +17,7 @@ export interface HealthSources {
   readonly clients: { readonly address: ServerAddress };
   readonly unlistedObserver?: { readonly waitingReason: string | null } | undefined;
   readonly disk: { readonly pendingSyncMs: number };
-  readonly memoryMonitor: { readonly state: MemoryState };
+  readonly memoryMonitor: { readonly state: MemoryState; getUsageByLimit(): UsageByLimit };
   /**
    * Expiration times of this server's certificates, in ms since 1970. Infinity if there is no certificate.
    */

@@ -11,6 +11,8 @@ import { getMetricsClaims } from "../../config/configuredPorts.ts";
 import type { MetricsPortConfig } from "../../config/serverConfig.ts";
 import { sendChunks } from "../../net/chunkedResponse.ts";
 import { createListenError } from "../../net/listenErrors.ts";
+import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
+import { getPackageVersion } from "../../runtime/productVersion.ts";
 import { joinIntoChunks } from "../fourLetter/textChunks.ts";
 import { getReadiness, type HealthResponse } from "../healthRoutes.ts";
 import { createHostCheck } from "../hostAndOriginChecks.ts";
@@ -121,6 +123,7 @@ interface ScrapeSource {
   /** Returns the `/readyz` response. */
   getHealth(): HealthResponse;
   getCertificateExpiries(): CertificateExpiries;
+  getUsageByLimit(): UsageByLimit;
   /**
    * Number of times the member has repaired its data. Null or absent if the server is not an ensemble member.
    */
@@ -144,8 +147,23 @@ export function* scrape(source: ScrapeSource): Generator<string> {
   yield* renderHealth(source.getHealth(), source.getCertificateExpiries());
   const repairCount = source.getRepairCount?.() ?? null;
   if (repairCount !== null) yield formatSingleSample(healthMetrics.repairs, repairCount);
+  yield formatSingleSample(healthMetrics.buildInfo, 1, { version: getPackageVersion() });
+  const usageByLimit = source.getUsageByLimit();
+  yield formatMemoryLimits(usageByLimit);
   if (metrics !== null) yield* renderLatencies(metrics);
-  if (source.gcMonitor !== null) yield* renderProcessMetrics(source.gcMonitor);
+  if (source.gcMonitor !== null) yield* renderProcessMetrics(source.gcMonitor, usageByLimit);
+}
+
+function formatMemoryLimits(usageByLimit: UsageByLimit): string {
+  const formatGauge = (metric: MetricDefinition, field: "used" | "limit"): string =>
+    formatLabeledSamples(
+      metric,
+      "limit",
+      Array.from(usageByLimit, ([name, usage]) => [name, Math.round(usage[field])]),
+    );
+  return (
+    formatGauge(healthMetrics.memoryUsedBytes, "used") + formatGauge(healthMetrics.memoryLimitBytes, "limit")
+  );
 }
 
 /**
@@ -270,6 +288,7 @@ export function addMetricsRoute(
     getMetrics: () => stateMachines.metrics,
     getHealth: () => getReadiness(context.getHealthSources()),
     getCertificateExpiries: () => context.getHealthSources().getCertificateExpiries(),
+    getUsageByLimit: () => context.getHealthSources().memoryMonitor.getUsageByLimit(),
     getRepairCount: () => stateMachines.peer?.repairCount ?? null,
     gcMonitor,
   };

@@ -22,6 +22,20 @@ export const healthMetrics = {
     description: "Times that this member has repaired its corrupt data. Not reported by a standalone server.",
     help: "Number of times this member has repaired its corrupt data",
   }),
+  buildInfo: define("gauge", "zabra_build_info", "zabra", {
+    description: "Always 1. The `version` label is the version of Zabra that the process runs.",
+    help: "Version of Zabra",
+  }),
+  memoryUsedBytes: define("gauge", "zabra_memory_used_bytes", "zabra", {
+    description:
+      "Memory that counts toward a [limit](limits.md#memory-limits). The `limit` label is `machine`, " +
+      "`js_heap` or, if a Java heap size is in effect, `java_heap`.",
+    help: "Memory that counts toward each limit",
+  }),
+  memoryLimitBytes: define("gauge", "zabra_memory_limit_bytes", "zabra", {
+    description: "Size of the limit in the `limit` label.",
+    help: "Size of each memory limit",
+  }),
   certificateExpirationTimestampSeconds: define(
     "gauge",
     "zabra_certificate_expiration_timestamp_seconds",
@@ -79,13 +93,15 @@ export const processMetrics = {
   jvmMemoryBytesUsed: define("gauge", "jvm_memory_bytes_used", "zk3.9", {
     description:
       "Used memory. The `area` label is `heap` for the V8 heap, or `nonheap` for external memory, which " +
-      "holds most znode data.",
+      "holds most znode data. If a Java heap size is in effect, `heap` includes the external memory.",
   }),
   jvmMemoryBytesCommitted: define("gauge", "jvm_memory_bytes_committed", "zk3.9", {
     description: "Allocated memory, by `area`.",
   }),
   jvmMemoryBytesMax: define("gauge", "jvm_memory_bytes_max", "zk3.9", {
-    description: "Memory limit, by `area`. The value for `nonheap` is -1.",
+    description:
+      "Memory limit, by `area`. The value for `heap` is the Java heap size if one is in effect. The value for " +
+      "`nonheap` is -1.",
   }),
   jvmMemoryPoolBytesUsed: define("gauge", "jvm_memory_pool_bytes_used", "zk3.9", {
     description: "Used memory in the V8 heap space that the `pool` label names.",

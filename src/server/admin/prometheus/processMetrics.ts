@@ -4,6 +4,7 @@ import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import type { MetricDefinition } from "../../../core/metrics/metricDefinition.ts";
 import { monotonicMs, wallMs } from "../../../node/realTime.ts";
 import { countFileDescriptors } from "../../runtime/limits/fileDescriptors.ts";
+import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import { formatFamilyHeader, formatLabeledSamples, formatSample, formatSingleSample } from "./format.ts";
 import { processMetrics } from "./metricTable.ts";
 
@@ -14,7 +15,7 @@ const noLimit = -1;
  * Yields process metrics under the names used by the Prometheus Java client (DefaultExports), with pauses
  * (see `Lines`). Metrics with no Node equivalent are omitted; see spec/metrics.md#jvm for the list.
  */
-export function* renderProcessMetrics(gcMonitor: GcMonitor): Generator<string> {
+export function* renderProcessMetrics(gcMonitor: GcMonitor, usageByLimit: UsageByLimit): Generator<string> {
   yield* renderDescriptorMetrics();
   const { user, system } = process.cpuUsage();
   yield formatSingleSample(processMetrics.processCpuSecondsTotal, (user + system) / 1e6);
@@ -33,7 +34,7 @@ export function* renderProcessMetrics(gcMonitor: GcMonitor): Generator<string> {
   if (status.has("Threads"))
     yield formatSingleSample(processMetrics.jvmThreadsCurrent, Number(status.get("Threads")));
   yield formatSingleSample(processMetrics.jvmInfo, 1, runtimeLabels);
-  yield formatMemoryMetrics();
+  yield formatMemoryMetrics(usageByLimit);
   yield formatPoolMetrics();
   yield formatGcMetrics(gcMonitor);
 }
@@ -68,15 +69,20 @@ function parseKilobytesToBytes(value: string | undefined): number {
   return Number.parseInt(value ?? "", 10) * 1024;
 }
 
-/** Formats memory usage by area. `nonheap` is V8's external memory, which holds most znode data. */
-function formatMemoryMetrics(): string {
+/**
+ * Formats memory usage by area. `nonheap` is V8's external memory, which holds most znode data. With a Java
+ * heap size, `heap` includes the znodes as in ZooKeeper, so that existing heap alerts keep working.
+ */
+function formatMemoryMetrics(usageByLimit: UsageByLimit): string {
+  const javaHeap = usageByLimit.get("java_heap");
   const { used_heap_size, total_heap_size, heap_size_limit, external_memory } = getHeapStatistics();
+  const znodeBytes = javaHeap === undefined ? 0 : external_memory;
   const formatGauge = (metric: MetricDefinition, heap: number, nonheap: number): string =>
     formatLabeledSamples(metric, "area", Object.entries({ heap, nonheap }));
   return (
-    formatGauge(processMetrics.jvmMemoryBytesUsed, used_heap_size, external_memory) +
-    formatGauge(processMetrics.jvmMemoryBytesCommitted, total_heap_size, external_memory) +
-    formatGauge(processMetrics.jvmMemoryBytesMax, heap_size_limit, noLimit)
+    formatGauge(processMetrics.jvmMemoryBytesUsed, used_heap_size + znodeBytes, external_memory) +
+    formatGauge(processMetrics.jvmMemoryBytesCommitted, total_heap_size + znodeBytes, external_memory) +
+    formatGauge(processMetrics.jvmMemoryBytesMax, javaHeap?.limit ?? heap_size_limit, noLimit)
   );
 }
 

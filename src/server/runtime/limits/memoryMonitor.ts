@@ -78,6 +78,13 @@ export interface MemoryUsage {
   /** The part of `used` that the operating system cannot reclaim. */
   readonly unreclaimable?: number;
 }
+
+/** The bytes in use and the size of each limit in effect. See docs/reference/limits.md#memory-limits. */
+export type UsageByLimit = ReadonlyMap<
+  "machine" | "js_heap" | "java_heap",
+  Pick<MemoryUsage, "used" | "limit">
+>;
+
 /**
  * Heap headroom: 40 MB, or a quarter of the heap if that is less. The amount is fixed because the memory
  * needed to process a chunk of requests does not depend on the heap size.
@@ -293,6 +300,20 @@ export class MemoryGuard {
   constructor(deps: MemoryGuardDeps, processMemory: ProcessMemory) {
     this.#deps = deps;
     this.#processMemory = processMemory;
+  }
+
+  /** Measures the memory for monitoring. Memory that new data can reuse counts as free. */
+  getUsageByLimit(): UsageByLimit {
+    const usages = [
+      ["machine", this.#processUsage ?? this.#processMemory.getProcessUsage()],
+      ["js_heap", this.#processMemory.getHeapUsage()],
+      ["java_heap", this.#getConfiguredUsage()],
+    ] as const;
+    return new Map(
+      usages.flatMap(([name, usage]) =>
+        usage === null ? [] : [[name, { used: usage.limit - getFreeBytes(usage), limit: usage.limit }]],
+      ),
+    );
   }
 
   /** Called once the data is loaded. */

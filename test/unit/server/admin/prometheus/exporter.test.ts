@@ -33,6 +33,7 @@ function renderMetrics(
     getHealth: () => healthStatus,
     getCertificateExpiries: () => certificateExpiries,
     getRepairCount: () => 0,
+    getUsageByLimit: () => new Map([["js_heap", { used: 1, limit: 2 }] as const]),
     gcMonitor,
   };
   return Array.from(scrape(source)).join("");
