@@ -11,16 +11,21 @@ export interface CommittedProposal {
 
 /** Default and minimum value of zookeeper.commitLogCount. */
 export const minCommitLogCount = 500;
+/** The log holds fewer transactions if they average more than this. The disk has the older ones. */
+const maxAverageTxnBytes = 32 * 1024;
 
 /**
  * An in-memory cache of the most recently committed transactions, used to sync a learner that was briefly
  * disconnected. It must not have gaps, because a leader would propagate the gaps to learners
  * (ZOOKEEPER-4925).
+ *
+ * DIFFERS: ZooKeeper limits only the count, so large values can fill its heap.
  */
 export class CommittedLog {
   readonly #maxCount: number;
   /** The proposals in zxid order. */
   readonly #proposals = new Fifo<CommittedProposal>();
+  #bytes = 0;
 
   constructor(maxCount = minCommitLogCount) {
     this.#maxCount = Math.max(maxCount, minCommitLogCount);
@@ -50,11 +55,15 @@ export class CommittedLog {
         assert(false, `gap in the committed log: ${formatHex(proposal.zxid)} follows ${formatHex(maxZxid)}`);
     }
     this.#proposals.push(proposal);
-    if (this.size > this.#maxCount) this.#proposals.shift();
+    this.#bytes += proposal.data.length;
+    const maxBytes = this.#maxCount * maxAverageTxnBytes;
+    while (this.size > this.#maxCount || (this.#bytes > maxBytes && this.size > 1))
+      this.#bytes -= this.#proposals.shift()?.data.length ?? 0;
   }
 
   clear(): void {
     this.#proposals.clear();
+    this.#bytes = 0;
   }
 
   [Symbol.iterator](): Iterator<CommittedProposal> {

@@ -33,7 +33,7 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
   "requests/writes/outstandingChanges.ts": { minBuckets: [2] },
   "requests/watches/watchManager.ts": { maxRemovalBatch: [1] },
   "storage/catchUpReader.ts": { maxReadBytes: [100, 1000], maxCheckedBytes: [500] },
-  "storage/committedLog.ts": { minCommitLogCount: [1, 8] },
+  "storage/committedLog.ts": { minCommitLogCount: [1, 8], maxAverageTxnBytes: [2] },
   "storage/diskStorage.ts": { maxShortSnapshotBytes: [100], unpacedLogBytes: [100] },
   "storage/logWriter.ts": {
     maxBlockTransactions: [1, 3],

@@ -84,8 +84,8 @@ export class MemoryAdmission {
     this.#rejectionLog.report(
       "watches",
       `low memory: rejecting new watches (${table.watchCount} currently set). Run the wchs command to ` +
-        "inspect the existing watches, or increase the heap size with " +
-        "NODE_OPTIONS=--max-old-space-size=<MB>",
+        "inspect the existing watches, or raise the memory limit: -Xmx if you have set it, otherwise " +
+        "NODE_OPTIONS=--max-old-space-size=<MB> or the memory of the machine or container",
     );
     return false;
   }

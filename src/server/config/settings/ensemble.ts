@@ -218,7 +218,7 @@ export const electionSettings = {
     default: 500,
     description:
       "Number of recent transactions held in memory to sync a learner without reading the disk. At least " +
-      "500.",
+      "500. A member holds fewer if they average more than 32 KiB.",
   },
   snapshotSizeFactor: {
     kind: "prop",

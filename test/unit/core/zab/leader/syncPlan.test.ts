@@ -189,6 +189,18 @@ describe("planSync", () => {
 });
 
 describe("CommittedLog", () => {
+  it("limits the size of large transactions, but always keeps the newest", () => {
+    const log = new CommittedLog();
+    const data = new Uint8Array(1_000_000);
+    for (let counter = 1; counter <= 100; counter++) log.add({ zxid: toZxid(1, counter), data });
+    expect([log.size, log.maxZxid]).to.deep.equal([16, toZxid(1, 100)]);
+    log.add({ zxid: toZxid(1, 101), data: new Uint8Array(20_000_000) });
+    expect(log.size).to.equal(1);
+    log.clear();
+    for (let counter = 1; counter <= 10; counter++) log.add({ zxid: toZxid(2, counter), data });
+    expect(log.size).to.equal(10);
+  });
+
   it("keeps the newest 500 transactions even if configured with a smaller limit", () => {
     const log = new CommittedLog(10);
     for (let counter = 1; counter <= 1500; counter++) log.add({ zxid: toZxid(1, counter), data: emptyData });
