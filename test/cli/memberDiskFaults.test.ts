@@ -49,7 +49,7 @@ describe("a member process with a faulty disk", function () {
   });
 
   /** Starts an ensemble, and returns its leader. */
-  async function startEnsemble(size: number): Promise<Member> {
+  async function startEnsemble(size: number, logDir = "."): Promise<Member> {
     const ports = await findFreePorts(3 * size);
     const clientPorts = ports.slice(2 * size);
     const serverLines = clientPorts.map((port, i) => [
@@ -63,6 +63,7 @@ describe("a member process with a faulty disk", function () {
       writeConfig(join(dir, "zoo.cfg"), {
         ...Object.fromEntries(serverLines),
         dataDir: dir,
+        dataLogDir: join(dir, logDir),
         tickTime: 2000,
         initLimit: 30,
         syncLimit: 15,
@@ -115,12 +116,16 @@ describe("a member process with a faulty disk", function () {
     expect(await member.server.stop()).to.equal(0);
   });
 
-  for (const names of [["log.100000001"], ["log.100000001", "snapshot.0"]])
+  for (const names of [
+    ["version-2/log.100000001"],
+    ["version-2/log.100000001", "version-2/snapshot.0"],
+    ["logs/version-2"],
+  ])
     it(`loses no writes if an operator deletes ${names.join(" and ")} during the wait`, async () => {
-      const member = await startEnsemble(1);
+      const member = await startEnsemble(1, names[0].startsWith("logs") ? "logs" : ".");
       await failWrite(member);
       await waitUntil("the member waits", () => countLines(member, "has left the ensemble") > 0);
-      for (const name of names) rmSync(join(member.dir, "version-2", name));
+      for (const name of names) rmSync(join(member.dir, name), { recursive: true, maxRetries: 3 });
       rmSync(join(member.dir, "failing"));
       await waitUntil("the member leads again", () => countLines(member, "serving as leader in epoch 2") > 0);
       await using zk = await connect(`127.0.0.1:${member.port}`);

@@ -157,6 +157,23 @@ describe("a member that has lost its disk", function () {
     for (const member of members) expect(await hasAcknowledgedWrite(member)).to.equal(false);
   });
 
+  for (const prefix of ["log.", ""])
+    it(`replaces the files ${prefix}* of dataLogDir with a snapshot if they are deleted at runtime`, async () => {
+      const { members } = ensemble;
+      const startAll = () => Promise.all([...members.map(waitForServing), startMembers(...members)]);
+      await startAll();
+      const oldLeader = await ensemble.getLeader();
+      const followers = await ensemble.getFollowers();
+      for (const { dir } of members)
+        for (const name of await readdir(join(dir, "logs", "version-2")))
+          if (name.startsWith(prefix)) await rm(join(dir, "logs", "version-2", name));
+      await Promise.all([...followers.map(waitForServing), oldLeader.stop()]);
+      await Promise.all(followers.map((member) => member.stop()));
+      await Promise.all(members.map(forgetShutdown));
+      await startAll();
+      for (const member of members) expect(await hasAcknowledgedWrite(member)).to.equal(true);
+    });
+
   it('returns to the last regular snapshot if the logs are removed and "initialize" exists', async () => {
     await removeFromWipedMember("logs");
     await writeFile(join(wipedMember.dir, "initialize"), "");

@@ -57,7 +57,7 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
   const missingLogsFinding = lockOwner === null ? checkMissingLogs(location) : null;
   if (missingLogsFinding !== null)
     return { name, findings: [missingLogsFinding], state: null, lockOwner, repair: null, dryRun: null };
-  const { isEmpty, findings } = checkLayout(location);
+  const { isEmpty, findings } = checkLayout(location, lockOwner !== null);
   if (isEmpty) return { name, findings, state: null, lockOwner, repair: null, dryRun: null };
   findings.push(...(await checkOwnershipAndDiskSpace(location)));
   // A server releases its lock when a write fails. While it holds the lock, the disk works or hangs.

@@ -143,7 +143,10 @@ const maxListedNames = 3;
  * Checks whether the directories contain any server data. If they do not, `isEmpty` is true, and a server
  * would start with an empty tree.
  */
-export function checkLayout({ dataDir, dataLogDir, dirs }: DataLocation): {
+export function checkLayout(
+  { dataDir, dataLogDir, dirs }: DataLocation,
+  isRunning: boolean,
+): {
   isEmpty: boolean;
   findings: Finding[];
 } {
@@ -158,7 +161,8 @@ export function checkLayout({ dataDir, dataLogDir, dirs }: DataLocation): {
     const zxid = parseSnapshotName(name)?.zxid ?? 0n;
     return zxid > max ? zxid : max;
   }, 0n);
-  if (logs.some((name) => parseLogName(name) !== null) || latestSnapshotZxid === 0n)
+  // A running server creates its first log after a restore or a SNAP with the next write.
+  if (isRunning || logs.some((name) => parseLogName(name) !== null) || latestSnapshotZxid === 0n)
     return { isEmpty: false, findings: [] };
   const hasSeparateLogDir = dataDir !== dataLogDir;
   // The dry run explains a member's replaced log directory.

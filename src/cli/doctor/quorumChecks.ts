@@ -129,8 +129,8 @@ interface PeerProbeResult {
 
 /**
  * Finds problems that prevent leader election: certificates that members reject and, if the server is running
- * without a leader, peers that do not respond. Also reports the server's other health conditions, and a recent
- * disconnect caused by a lease.
+ * without a leader, peers that do not respond. Also reports the server's other health conditions, and a
+ * recent disconnect caused by a lease.
  */
 export async function checkQuorum(config: ServerConfig, isRunning: boolean): Promise<Finding[]> {
   const { ensemble } = config;

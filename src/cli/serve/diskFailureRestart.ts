@@ -119,6 +119,7 @@ export class RestartingMember implements RunningServer {
   /** Operators delete files to free space, which leaves the tree in memory as the only copy. */
   #saveTreeIfFilesDeleted(): Promise<void> {
     const save = async (tree: RetainedTree): Promise<void> => {
+      await this.#recreateDirs();
       const names = await this.#listNeededFiles();
       const lacksLogs = tree.needsLogs && names.every((name) => parseLogName(name) === null);
       if (!lacksLogs && this.#neededFiles.every((name) => names.includes(name))) return;
@@ -129,11 +130,17 @@ export class RestartingMember implements RunningServer {
     return (this.#pendingSave ??= save(this.#tree).finally(() => (this.#pendingSave = null)));
   }
 
+  /** An operator may have deleted a whole directory to free space. */
+  async #recreateDirs(): Promise<void> {
+    for (const dir of this.#dirs) await nodeFileSystem.makeDirectory(dir);
+  }
+
   async #restart(): Promise<void> {
     const { signal } = this.#stopController;
     for (let lastReason = ""; ;) {
       await delay(this.#restartDelayMs, undefined, { signal });
       try {
+        await this.#recreateDirs();
         for (const dir of this.#dirs) await probeDirectory(dir);
         await this.#saveTreeIfFilesDeleted();
         signal.throwIfAborted();

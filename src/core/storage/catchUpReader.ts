@@ -28,6 +28,8 @@ interface LogPosition {
   lastZxid: bigint;
   /** Whether transactions may be missing after `lastZxid`. Zxids hide a gap at the end of an epoch. */
   hasPossibleGap: boolean;
+  /** Whether the log's header names the last zxid of the previous log. */
+  isLinked: boolean;
 }
 
 /**
@@ -156,13 +158,21 @@ export class CatchUpReader {
   }
 
   /** Returns whether `zxid`, the record at `position`, directly follows `sentZxid` in the history. */
-  #isSuccessor({ lastZxid, hasPossibleGap }: LogPosition, sentZxid: bigint, zxid: bigint): boolean {
+  #isSuccessor(
+    { log, lastZxid, hasPossibleGap, isLinked }: LogPosition,
+    sentZxid: bigint,
+    zxid: bigint,
+  ): boolean {
     if (zxid === sentZxid + 1n) return true;
     // A learner at the start of an epoch has every transaction of the earlier epochs.
     const isInHistory = lastZxid === sentZxid || (lastZxid !== -1n && getCounter(sentZxid) === 0);
     if (!isInHistory || hasPossibleGap || !isNextZxid(lastZxid, zxid)) return false;
     // A snapshot whose zxid is not in the logs came from a leader, so the logs have a gap before it.
-    return !this.#snapshotZxids.some((snapshotZxid) => snapshotZxid > sentZxid && snapshotZxid < zxid);
+    // If the header links the two logs, this server took any snapshot at the start of the epoch itself.
+    const ownZxid = isLinked ? log.zxid - 1n : null;
+    return !this.#snapshotZxids.some(
+      (snapshotZxid) => snapshotZxid > sentZxid && snapshotZxid < zxid && snapshotZxid !== ownZxid,
+    );
   }
 
   async #openFirstLog(afterZxid: bigint): Promise<boolean> {
@@ -170,7 +180,13 @@ export class CatchUpReader {
     if (logs.length === 0) return false;
     const paths = logs.map((log) => this.#getPath(log));
     const log = logs[await findLastWrittenLog(this.#fileSystem, paths, this.#options.maxJuteLength)];
-    await this.#moveTo({ log, offset: logHeaderBytes, lastZxid: -1n, hasPossibleGap: false });
+    await this.#moveTo({
+      log,
+      offset: logHeaderBytes,
+      lastZxid: -1n,
+      hasPossibleGap: false,
+      isLinked: false,
+    });
     return true;
   }
 
@@ -188,9 +204,7 @@ export class CatchUpReader {
       previous.hasPossibleGap ||
       previous.offset === logHeaderBytes;
     position.hasPossibleGap = previousZxid === null ? isSuspect : previousZxid > position.lastZxid;
-    // If the header links the two logs, this server took any snapshot at the start of the epoch itself.
-    if (previousZxid === position.lastZxid)
-      this.#snapshotZxids = this.#snapshotZxids.filter((zxid) => zxid !== position.log.zxid - 1n);
+    position.isLinked = previousZxid === position.lastZxid;
     return true;
   }
 

@@ -6,10 +6,10 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { stageFile } from "./atomicFile.ts";
 import { CatchUpReader } from "./catchUpReader.ts";
 import { SnapshotCanceledError } from "./errors.ts";
-import { formatSnapshotName, parseLogName } from "./fileNames.ts";
+import { formatSnapshotName, parseLogName, parseSnapshotName } from "./fileNames.ts";
 import { datasync, writeAt, type FileSystem } from "./fileSystem.ts";
 import { formatFinalSnapshotName, omitSyncs, recordShutdown } from "./finalSnapshot.ts";
-import { findDataFiles, listExistingDir, type StorageDirs } from "./findDataFiles.ts";
+import { findDataFiles, listExistingDir, type LogFile, type StorageDirs } from "./findDataFiles.ts";
 import { LogDirectory } from "./logDirectoryId.ts";
 import { LogWriter } from "./logWriter.ts";
 import { purgeDataDirs } from "./purge.ts";
@@ -178,6 +178,8 @@ export class DiskStorage implements ServerStorage {
    */
   #snapshotZxid: bigint | null = null;
   #logBytes = 0;
+  /** The logs that can hold transactions after that snapshot, oldest first. */
+  #neededLogs: readonly LogFile[] = [];
   /** Cleared when recovery starts, and set again when recovery succeeds or the corrupt files are replaced. */
   #isDataIntact = true;
 
@@ -205,7 +207,10 @@ export class DiskStorage implements ServerStorage {
         onSynced: (lastZxid, transactionCount, bytes) => listener.onSynced(lastZxid, transactionCount, bytes),
         onFatal: (error) => listener.onFatal(error),
         beforeCreate: () => this.logDirectory.checkNotReplaced(),
-        onCreated: (name) => this.logDirectory.onLogCreated(name),
+        onCreated: (name) => {
+          this.#neededLogs = [...this.#getNeededLogs(), { name, zxid: parseLogName(name) ?? 0n }];
+          this.logDirectory.onLogCreated(name);
+        },
         onGrown: (bytes) => void (this.#logBytes += bytes),
       },
     );
@@ -241,6 +246,7 @@ export class DiskStorage implements ServerStorage {
     const { lastZxid } = this.#logWriter;
     this.#logWriter = this.#createLogWriter();
     this.#logWriter.baseZxid = lastZxid;
+    if (!this.needsLogs) this.#neededLogs = [];
   }
 
   /**
@@ -253,8 +259,32 @@ export class DiskStorage implements ServerStorage {
     await this.logDirectory.restoreId();
     const { dirs, maxJuteLength } = this.#options;
     const isTruncated = await truncateAfter(this.#deps.fileSystem, dirs, maxJuteLength, zxid);
-    if (isTruncated) this.#logWriter.baseZxid = zxid;
-    return isTruncated;
+    if (!isTruncated) return false;
+    this.#logWriter.baseZxid = zxid;
+    this.#neededLogs = [];
+    return true;
+  }
+
+  /**
+   * Returns whether a restart would fail to reach `appliedZxid`, because another process has deleted the
+   * last snapshot or a later log. False if the log continues after that zxid.
+   */
+  async hasDeletedFiles(appliedZxid: bigint): Promise<boolean> {
+    if (appliedZxid < this.#logWriter.lastZxid || this.#snapshotZxid === null) return false;
+    const { fileSystem } = this.#deps;
+    const { dirs } = this.#options;
+    const snapshotEntries = await listExistingDir(fileSystem, dirs.snapshots);
+    if (!snapshotEntries.some(({ name }) => parseSnapshotName(name)?.zxid === this.#snapshotZxid))
+      return true;
+    if (!this.needsLogs) return false;
+    const logNames = new Set((await listExistingDir(fileSystem, dirs.logs)).map(({ name }) => name));
+    return this.#getNeededLogs().some(({ name }) => !logNames.has(name));
+  }
+
+  /** Omits the logs that end within the last snapshot. */
+  #getNeededLogs(): readonly LogFile[] {
+    const nextZxid = (this.#snapshotZxid ?? 0n) + 1n;
+    return this.#neededLogs.filter((_, i, logs) => i === logs.length - 1 || logs[i + 1].zxid > nextZxid);
   }
 
   /** Opens a reader for the transactions after `afterZxid`. See `purge`. */
@@ -284,6 +314,7 @@ export class DiskStorage implements ServerStorage {
       this.logDirectory,
     );
     this.#snapshotZxid = result.snapshotZxid;
+    this.#neededLogs = result.replayedLogs;
     this.#snapshotTrigger.onRecovered(result.txnCount, result.txnBytes);
     this.#logWriter.baseZxid = result.lastZxid;
     this.#isDataIntact = true;
@@ -300,6 +331,7 @@ export class DiskStorage implements ServerStorage {
     const write = (): Promise<unknown> => this.#writeSnapshot(source, "required");
     const quarantineDirs = await replaceCorruptData(this.#deps.fileSystem, dirs, wallMs, name, write);
     this.#logWriter.baseZxid = source.zxid;
+    this.#neededLogs = [];
     this.#isDataIntact = true;
     await this.refreshSizes();
     return quarantineDirs;

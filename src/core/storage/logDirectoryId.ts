@@ -164,8 +164,10 @@ export class LogDirectory {
    * Records the log directory's ID as the expected ID. Call this once the member has its whole history on
    * disk. Throws ZabraError if the directory was replaced at runtime, because the logs would then be split
    * across two directories.
+   *
+   * @param needsNoLogs Whether a snapshot holds the whole history, so that the directory may be empty.
    */
-  async markComplete(): Promise<void> {
+  async markComplete(needsNoLogs = false): Promise<void> {
     if (this.#id === null) return;
     const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
     const { logs } = this.#dirs;
@@ -173,6 +175,10 @@ export class LogDirectory {
       (await readTextFile(fileSystem, logs, directoryIdFileName)) === this.#id;
     if (!(await hasId())) {
       await this.restoreId();
+      const isEmptied = async (): Promise<boolean> =>
+        (await readTextFile(fileSystem, logs, directoryIdFileName)) === null &&
+        (await this.#findNewestLog(fileSystem)) === undefined;
+      if (needsNoLogs && (await isEmptied())) await this.#assignId(fileSystem, true);
       if (!(await hasId())) throw this.#createReplacedError();
     }
     await this.#expectId(fileSystem);

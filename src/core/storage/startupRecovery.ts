@@ -55,7 +55,7 @@ export async function replayLogs(
   loadedZxid: bigint | null,
   sink: TxnSink,
   listener: RecoveryListener,
-): Promise<{ lastZxid: bigint; txnCount: number; txnBytes: number }> {
+): Promise<{ lastZxid: bigint; txnCount: number; txnBytes: number; replayedLogs: LogFile[] }> {
   const snapshotZxid = loadedZxid ?? 0n;
   // Start with the log that contains the first transaction after the snapshot, `snapshotZxid + 1`.
   const allPaths = logs.map(({ name }) => `${dirs.logs}/${name}`);
@@ -68,6 +68,7 @@ export async function replayLogs(
   const unusedLogPaths: string[] = [];
   let isAfterTornLog = false;
   let txnBytes = 0;
+  const replayedLogs: LogFile[] = [];
   for (const [i, log] of neededLogs.entries()) {
     const path = paths[i];
     const isNewestLog = i === neededLogs.length - 1;
@@ -75,6 +76,7 @@ export async function replayLogs(
     // Sync the newest log concurrently with the replay. Each older log was synced before the next one was
     // started.
     const syncPromise = isNewestLog ? startDatasync(file) : Promise.resolve();
+    const previousTxnCount = orderChecker.count;
     let scan: LogScan;
     try {
       if (neededLogs.length > 1 || (await file.size()) > largeLogBytes)
@@ -108,6 +110,7 @@ export async function replayLogs(
       await syncPromise.catch(() => undefined);
       await file.close();
     }
+    if (orderChecker.count > previousTxnCount) replayedLogs.push(log);
     if (isNewestLog && isLogUnwritten(scan)) await fileSystem.remove(path);
     else if (i >= lastWrittenIndex && scan.recordCount === 0 && log.zxid !== orderChecker.lastZxid + 1n)
       unusedLogPaths.push(path);
@@ -123,7 +126,7 @@ export async function replayLogs(
     await fileSystem.remove(path);
   }
   orderChecker.reportIgnoredTxns();
-  return { lastZxid: orderChecker.lastZxid, txnCount: orderChecker.count, txnBytes };
+  return { lastZxid: orderChecker.lastZxid, txnCount: orderChecker.count, txnBytes, replayedLogs };
 }
 
 /**
@@ -196,6 +199,8 @@ export interface RecoveryResult {
   readonly txnCount: number;
   /** Total size of those transactions. */
   readonly txnBytes: number;
+  /** The logs that were replayed, oldest first. */
+  readonly replayedLogs: readonly LogFile[];
   /** Number of snapshots and logs in the directories. */
   readonly fileCount: number;
   /** Whether the operator created the `initialize` file. Recovery deletes the file. */
@@ -275,6 +280,7 @@ export async function recover(
         snapshotZxid: null,
         txnCount: 0,
         txnBytes: 0,
+        replayedLogs: [],
         fileCount,
         hadInitializeFile,
         hasLostLogs,

@@ -8,10 +8,10 @@ import {
   stat as statWithCallback,
   write,
 } from "node:fs";
-import { mkdir, readdir } from "node:fs/promises";
+import { lstat, mkdir, readdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { isDataFile, parseLogName } from "../../core/storage/fileNames.ts";
+import { isDataFile, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import {
   hasErrorCode,
   type DirectoryEntry,
@@ -27,6 +27,7 @@ interface NamedEntry {
   readonly name: string;
   /** False for a symlink, whatever its target. */
   isFile(): boolean;
+  isSymbolicLink(): boolean;
 }
 
 /** The Node functions used to list a directory. Tests replace them to inject faults. */
@@ -48,7 +49,8 @@ const maxConcurrentStats = 64;
 /**
  * Returns the files in a directory with their sizes; see `FileSystem.list`. Skips a data file that a
  * concurrent purge deleted, once a second listing confirms the deletion. Rejects if `stat` fails for a data
- * file that is still listed, such as a symlink to an unmounted disk.
+ * file that is still listed. A dangling symlink to a log or snapshot is listed with size 0, so that it causes
+ * an error only when the file is needed.
  */
 export async function listDirectory(
   directory: string,
@@ -60,7 +62,7 @@ export async function listDirectory(
   const entries: DirectoryEntry[] = [];
   const names: string[] = [];
   for (const entry of namedEntries)
-    if (needsSizes || !entry.isFile()) names.push(entry.name);
+    if (needsSizes || !(entry.isFile() || isLinkedHistoryFile(entry))) names.push(entry.name);
     else entries.push({ name: entry.name, size: Number.NaN });
   const missingNames: string[] = [];
   for (let start = 0; start < names.length; start += maxConcurrentStats) {
@@ -72,18 +74,32 @@ export async function listDirectory(
     }
   }
   if (missingNames.length === 0) return entries;
-  const currentNames = new Set((await ops.readdir(directory)).map(({ name }) => name));
+  const currentEntries = new Map((await ops.readdir(directory)).map((entry) => [entry.name, entry]));
   for (const name of missingNames) {
-    if (!currentNames.has(name)) continue;
+    const currentEntry = currentEntries.get(name);
+    if (currentEntry === undefined) continue;
     const entry = await statEntry(directory, name, ops);
-    if (entry === "missing")
-      throw new Error(
-        `${join(directory, name)} is listed in its directory but does not exist (ENOENT); if it is a ` +
-          "symlink, mount or restore its target",
-      );
-    if (entry !== null) entries.push(entry);
+    if (entry === "missing" && !isLinkedHistoryFile(currentEntry))
+      throw createMissingTargetError(join(directory, name));
+    if (entry !== null) entries.push(entry === "missing" ? { name, size: 0 } : entry);
   }
   return entries;
+}
+
+function isLinkedHistoryFile(entry: NamedEntry): boolean {
+  return entry.isSymbolicLink() && (parseLogName(entry.name) ?? parseSnapshotName(entry.name)) !== null;
+}
+
+/** The error has no code, because ENOENT would be taken for a concurrent purge. */
+function createMissingTargetError(path: string): Error {
+  return new Error(
+    `${path} is listed in its directory but does not exist (ENOENT); if it is a symlink, mount or restore its target`,
+  );
+}
+
+async function explainOpenError(path: string, error: unknown): Promise<unknown> {
+  const stats = hasErrorCode(error, "ENOENT") ? await lstat(path).catch(() => null) : null;
+  return stats?.isSymbolicLink() === true ? createMissingTargetError(path) : error;
 }
 
 async function readEntries(directory: string, ops: DirectoryOps): Promise<readonly NamedEntry[] | null> {
@@ -148,7 +164,11 @@ export function createFileSystem(canBlock: (() => boolean) | null, warn?: Warnin
           `${getErrorMessage(error)}; retrying the disk operation for up to one minute. Raise the open ` +
             "file limit (ulimit -n)",
         );
-      return new NodeFileHandle(await open(path, mode, onRetry), isLog ? canBlock : null);
+      try {
+        return new NodeFileHandle(await open(path, mode, onRetry), isLog ? canBlock : null);
+      } catch (error) {
+        throw await explainOpenError(path, error);
+      }
     },
     list: (directory, needsSizes) => listDirectory(directory, nodeDirectoryOps, needsSizes),
     makeDirectory: (directory) => ensureDirectory(resolve(directory), warn),

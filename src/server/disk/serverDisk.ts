@@ -41,6 +41,7 @@ export type DiskBackend = typeof import("./diskBackend.ts");
 
 /** With more files than this, startup does not wait for their sizes, which only monitoring needs. */
 const maxAwaitedFileCount = 1000;
+const minMeasureIntervalMs = 5000;
 
 /**
  * The storage of a running server. Notifies `ZooKeeperServer` or `QuorumPeer` of completed log syncs, takes
@@ -64,6 +65,8 @@ export class ServerDisk implements StorageListener {
   #lock: LockHandle | null = null;
   /** The disk error that shut down the server, if any. */
   #failure: unknown = null;
+  /** When the directories were last measured, or Infinity during a measurement. */
+  #measuredMs = Infinity;
 
   /** @param diskBackend The modules for on-disk storage. Null if all data is kept in memory. */
   constructor(
@@ -208,11 +211,23 @@ export class ServerDisk implements StorageListener {
     await this.#autopurge?.purgeNow();
     const source = createInitialSnapshot(data);
     if (source !== null) await this.#timeSnapshot(data.metrics, this.storage.takeSnapshot(source));
-    const refresh = this.storage.refreshSizes();
-    if ((data.recovery?.fileCount ?? 0) <= maxAwaitedFileCount) return refresh;
-    refresh.catch((error: unknown) =>
-      this.warn(`cannot measure the data directories: ${getErrorMessage(error)}`),
-    );
+    if ((data.recovery?.fileCount ?? 0) > maxAwaitedFileCount) return this.#measureInBackground();
+    await this.storage.refreshSizes();
+    this.#measuredMs = monotonicMs();
+  }
+
+  /** Returns the sizes of the directories. Later calls also reflect changes by other processes. */
+  getSizes(): ReturnType<ServerStorage["getSizes"]> {
+    if (monotonicMs() - this.#measuredMs > minMeasureIntervalMs) this.#measureInBackground();
+    return this.storage.getSizes();
+  }
+
+  #measureInBackground(): void {
+    this.#measuredMs = Infinity;
+    void this.storage
+      .refreshSizes()
+      .catch((error: unknown) => this.warn(`cannot measure the data directories: ${getErrorMessage(error)}`))
+      .then(() => (this.#measuredMs = monotonicMs()));
   }
 
   canTakeSnapshot(): boolean {

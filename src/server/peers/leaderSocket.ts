@@ -154,7 +154,8 @@ export class LeaderConnection implements MasterConnection {
       next,
       end: (rest) => socket.endRaw(rest),
       fail: (reason) => {
-        this.#deps.log.warn(`the leader's snapshot is incomplete: ${reason}`);
+        // If this server has closed the connection, the snapshot is not at fault.
+        if (this.#socket === socket) this.#deps.log.warn(`the leader's snapshot is incomplete: ${reason}`);
         socket.fail("cannot read the leader's snapshot");
       },
     };

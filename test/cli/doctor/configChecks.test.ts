@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
@@ -45,6 +45,17 @@ describe("zabra doctor", function () {
     writeConfig(join(tempDir, "data"), "clientPort=0");
     const { code, stdout } = await runCli("doctor", configFile);
     expect([code, stdout.split("\n")[0]]).to.deep.equal([0, `${configFile} is healthy.`]);
+  });
+
+  it("does not report missing logs while a server runs on a snapshot without later writes", async () => {
+    const dataDir = join(tempDir, "data");
+    await (await startServer({ dataDir })).stop();
+    renameSync(join(dataDir, "version-2", "snapshot.0"), join(dataDir, "version-2", "snapshot.5"));
+    writeConfig(dataDir, "clientPort=0");
+    const server = await startServer({ dataDir });
+    const findings = await getFindings().finally(() => server.stop());
+    expect(findings.filter(({ kind }) => kind === "folder")).to.deep.equal([]);
+    expect(getSingleFinding(await getFindings(), "folder").cause).to.contain("no transaction logs");
   });
 
   it("reports a certificate that expires soon or does not match its key", async () => {

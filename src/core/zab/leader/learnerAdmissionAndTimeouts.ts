@@ -16,10 +16,15 @@ import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { RoleListener } from "../roleInterfaces.ts";
 import { LearnerHandler, type LearnerPhase, type SyncKind } from "./learnerHandler.ts";
 
+/** The method to prefer once after an interrupted sync, so that the retry does not end the same way. */
+export type SyncRetryBySid = Map<bigint, { readonly kind: SyncKind; readonly peerZxid: bigint }>;
+
 /** Settings and shared state for a server that accepts learners. */
 export interface LearnerMasterOptions {
   readonly sid: bigint;
   readonly committedLog: CommittedLog;
+  /** A leader needs this to outlive its role, because a failed sync can cost it its quorum. */
+  readonly syncRetryBySid?: SyncRetryBySid;
   readonly tickTimeMs: number;
   /** `initLimit` and `syncLimit` are in ticks. */
   readonly initLimit: number;

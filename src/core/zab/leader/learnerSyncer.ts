@@ -12,7 +12,11 @@ import {
   type RoleListener,
   type SyncSourceHistory,
 } from "../roleInterfaces.ts";
-import type { LearnerConnections, LearnerMasterOptions } from "./learnerAdmissionAndTimeouts.ts";
+import type {
+  LearnerConnections,
+  LearnerMasterOptions,
+  SyncRetryBySid,
+} from "./learnerAdmissionAndTimeouts.ts";
 import { diffChunkBytes, LearnerBacklog } from "./learnerBacklog.ts";
 import type { LearnerHandler, LearnerPhase, SyncKind } from "./learnerHandler.ts";
 
@@ -94,6 +98,8 @@ export interface SyncSource {
    * by then.
    */
   getNewLeaderConfig(): QuorumConfig;
+  /** Whether a server that connects as an observer votes in a proposed configuration. */
+  isPendingVoter?(sid: bigint): boolean;
   /** Called when the sync begins. The learner discards any transactions after `committedZxid`. */
   onSyncStart?(learner: LearnerHandler, committedZxid: bigint): void;
   /** Called when every commit has been queued for the learner, just before NEWLEADER. */
@@ -130,8 +136,7 @@ export class LearnerSyncer {
   readonly #readerByLearner = new Map<LearnerHandler, HistoryReader>();
   /** Learners that have been sent a whole snapshot. */
   readonly #snapshotRecipients = new WeakSet<LearnerHandler>();
-  /** The method to prefer once after an interrupted sync, so that the retry does not end the same way. */
-  readonly #retryBySid = new Map<bigint, { readonly kind: SyncKind; readonly peerZxid: bigint }>();
+  readonly #retryBySid: SyncRetryBySid;
 
   constructor(
     options: LearnerMasterOptions,
@@ -147,6 +152,7 @@ export class LearnerSyncer {
     this.#nowMs = nowMs;
     this.#learners = learners;
     this.#source = source;
+    this.#retryBySid = options.syncRetryBySid ?? new Map();
     this.#throttler = new LearnerSyncThrottler(options.maxConcurrentSyncs, options.metrics);
   }
 
@@ -221,7 +227,8 @@ export class LearnerSyncer {
     const lastProcessedZxid = this.#source.getLastProcessedZxid();
     const plan = planSync(learner.peerZxid, { lastProcessedZxid, committedLog, forceSnapshot, checkedZxid });
     const { kind, zxid, startZxid, loggedZxid } = plan;
-    const rejectionReason = this.#throttler.tryAcquire(learner, kind === "SNAP" ? "SNAP" : "DIFF");
+    const isVoter = learner.isParticipant || this.#source.isPendingVoter?.(learner.sid) === true;
+    const rejectionReason = this.#throttler.tryAcquire(learner, kind === "SNAP" ? "SNAP" : "DIFF", isVoter);
     if (rejectionReason !== null) {
       this.#closeReader(learner);
       return this.#learners.disconnect(learner, rejectionReason);
@@ -345,13 +352,13 @@ export class LearnerSyncThrottler {
   }
 
   /**
-   * Reserves a slot for a sync. Returns null on success, or the reason for the rejection. Followers count
+   * Reserves a slot for a sync. Returns null on success, or the reason for the rejection. Voters count
    * toward the limit but are never rejected, because they may be needed for a quorum.
    */
-  tryAcquire(learner: LearnerHandler, kind: SyncKind): string | null {
+  tryAcquire(learner: LearnerHandler, kind: SyncKind, isVoter = learner.isParticipant): string | null {
     assert(learner.syncKind === null, "learner is already syncing");
     const count = this.#counts[kind];
-    if (!learner.isParticipant && count >= this.#limitByKind[kind])
+    if (!isVoter && count >= this.#limitByKind[kind])
       return `too many concurrent ${kind} syncs (${count} in progress)`;
     this.#counts[kind]++;
     learner.syncKind = kind;

@@ -115,10 +115,29 @@ export class PeerDisk {
     this.#enqueue(async () => {
       // Mark the log directory as complete here, because currentEpoch is written only after the history from
       // that epoch's leader is on disk.
-      if (kind === "current") await this.#storage.logDirectory.markComplete();
+      if (kind === "current") {
+        await this.#saveTreeIfFilesDeleted();
+        await this.#storage.logDirectory.markComplete(!this.#storage.needsLogs);
+      }
       await writeEpoch(this.#fileSystem, this.#options.dir, kind, epoch);
       this.#listener.handleInput(done);
     });
+  }
+
+  /**
+   * Replaces files that an operator has deleted, while the tree still holds their transactions. A ZooKeeper
+   * leader writes a snapshot after every election.
+   */
+  async #saveTreeIfFilesDeleted(): Promise<void> {
+    // A failed listing proves nothing, and must not cost the election.
+    if (!(await this.#storage.hasDeletedFiles(this.#data.lastZxid).catch(() => false))) return;
+    this.#listener.warn(
+      "a snapshot or transaction log that a restart needs was deleted; writing a new snapshot. Delete old " +
+        "files only with autopurge or zabra purge",
+    );
+    await this.#storage.drain();
+    const { tree, timeouts, lastZxid } = this.#data;
+    await this.#storage.takeSnapshot(tree.createSnapshot(lastZxid, timeouts));
   }
 
   /** Reads the persisted committed zxid and passes it to `done`. Passes null if the file cannot be read. */

@@ -11,7 +11,10 @@ export const fourLetterTable = [
   { name: "crst", description: "Resets the statistics of all client connections." },
   {
     name: "dirs",
-    description: "Prints the sizes of the snapshot and transaction log directories, in bytes.",
+    description:
+      "Prints the sizes of the snapshot and transaction log directories, in bytes. A call " +
+      "starts a new measurement if the last one is five seconds old, so a purge by another process shows in the " +
+      "following call.",
   },
   { name: "dump", description: "Lists sessions, ephemeral znodes and connections." },
   { name: "envi", description: "Describes the server's version and host." },

@@ -95,7 +95,7 @@ interface ServerViewDeps {
   readonly context: ServerContext;
   readonly mode: ServerMode;
   readonly clients: { readonly address: ServerAddress; readonly outstandingTlsHandshakes: number };
-  readonly storage: ServerStorage;
+  readonly disk: { readonly storage: ServerStorage; getSizes: ServerStorage["getSizes"] };
   /** When the server was started, on the monotonic clock. */
   readonly startTimeMs: number;
 }
@@ -311,16 +311,16 @@ export class LiveServerView implements ServerView {
   }
 
   get lastSnapshotZxid(): bigint | null {
-    return this.#deps.storage.lastSnapshotZxid;
+    return this.#deps.disk.storage.lastSnapshotZxid;
   }
 
   getDataDirSize(): number {
-    const { snapshots, logs } = this.#deps.storage.getSizes();
+    const { snapshots, logs } = this.#deps.disk.getSizes();
     return snapshots + (this.#isSharedDirectory ? logs : 0);
   }
 
   getLogDirSize(): number {
-    const { snapshots, logs } = this.#deps.storage.getSizes();
+    const { snapshots, logs } = this.#deps.disk.getSizes();
     return logs + (this.#isSharedDirectory ? snapshots : 0);
   }
 

@@ -37,6 +37,8 @@ export class DataFaultInjector {
   readonly #ineligibleVoters = new Set<bigint>();
   /** Servers whose log volume is scheduled to be remounted. */
   readonly #unmountedSids = new Set<bigint>();
+  /** The server instance of the role during which a member's logs were deleted. */
+  readonly #coreWithoutLogsBySid = new Map<bigint, object>();
   #strayZnodeCount = 0;
 
   constructor(cluster: Cluster, faultModel: FaultModel) {
@@ -70,6 +72,7 @@ export class DataFaultInjector {
     const disk = this.#cluster.getDisk(sid);
     const corruptor = this.#getCorruptor(sid);
     this.hasInjectedCorruption = true;
+    this.#coreWithoutLogsBySid.delete(sid);
     this.#faultModel.onFilesAltered(sid);
     if (random.chance(0.7)) this.#clearRepairHistory(sid);
     const roll = random.next();
@@ -141,6 +144,27 @@ export class DataFaultInjector {
     cluster.getDisk(sid).eraseFile(`${dirs.logs}/${directoryIdFileName}`);
     cluster.trace(sid, "directory ID deleted");
     this.#faultModel.onFilesAltered(sid);
+  }
+
+  /**
+   * Deletes logs of a serving member and ends its role. Its tree is the only copy of those transactions until
+   * it has synchronized again, and from then on its files must be complete.
+   */
+  deleteLogs(sid: bigint): void {
+    const cluster = this.#cluster;
+    const corruptor = this.#getCorruptor(sid);
+    const process = cluster.getProcess(sid);
+    const core = process?.core ?? null;
+    if (core === null || core.role.kind === "readOnly" || cluster.releases.getRelease(sid) !== currentRelease)
+      return;
+    if (!corruptor.isEmpty || !this.#canLoseData([sid])) return;
+    corruptor.deleteLogs(cluster.getDisk(sid));
+    cluster.trace(sid, "logs deleted");
+    this.hasInjectedCorruption = true;
+    this.#faultModel.onFilesAltered(sid);
+    this.#faultModel.onSilentTruncation(sid);
+    this.#coreWithoutLogsBySid.set(sid, core);
+    process?.dropConnections();
   }
 
   /**
@@ -227,6 +251,13 @@ export class DataFaultInjector {
     const { reporter, time } = cluster;
     const data = cluster.getProcess(sid)?.data ?? null;
     if (data === null) return;
+    const core = cluster.getProcess(sid)?.core ?? null;
+    const hasNewRole =
+      core !== null && core.role.kind !== "readOnly" && core !== this.#coreWithoutLogsBySid.get(sid);
+    if (hasNewRole && this.#coreWithoutLogsBySid.delete(sid)) {
+      this.#corruptors.get(sid)?.clear();
+      reporter.recordCase("syncs after deleted logs");
+    }
     const { corruption, repairTimesMs } = data;
     if (corruption === null) {
       if (this.#corruptSinceMs.delete(sid) && repairTimesMs.length > 0) {

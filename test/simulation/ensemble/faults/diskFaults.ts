@@ -102,6 +102,12 @@ export class DiskCorruptor {
     this.#replaceFile(disk, file, length === null ? null : file.bytes.slice(0, length));
   }
 
+  /** Deletes the newest log, or every log. */
+  deleteLogs(disk: SimulatedDisk): void {
+    const logs = listLogs(disk, this.#dirs);
+    for (const file of this.#random.chance(0.5) ? logs : logs.slice(-1)) this.#replaceFile(disk, file, null);
+  }
+
   /**
    * Flips a bit or zeroes a sector in a log file, usually near a file or record boundary. Returns true if the
    * corruption is indistinguishable from a torn write, so that the server cannot detect the data loss.

@@ -352,6 +352,7 @@ export class FaultInjector {
         this.#stopGracefully(sid, () => dataFaults.loseLogVolume(sid));
       },
       deleteDirectoryId: () => dataFaults.deleteDirectoryId(cluster.pickRandomSid()),
+      deleteLogs: () => dataFaults.deleteLogs(cluster.pickRandomSid()),
       corruptOne: () => dataFaults.corrupt([cluster.pickRandomSid()]),
       corruptSeveral: () => dataFaults.corrupt(cluster.sids.filter(() => cluster.random.chance(0.7))),
       diverge: () => dataFaults.injectDivergence(cluster.pickRandomSid()),

@@ -31,7 +31,6 @@ export class StorageOracle {
     this.#instrumentSnapshots(process, storage);
     // The previous release has no such reader.
     if (Reflect.has(storage, "openCatchUpReader")) this.#countLogReads(storage);
-    // Faults change the files only while the server is down, so this holds for the life of the process.
     if (this.#faultModel.hasAlteredFiles(process.sid)) return;
     this.#instrumentPurge(process, storage);
     this.#instrumentTruncation(process, storage);
@@ -169,6 +168,7 @@ export class StorageOracle {
   }
 
   #report({ sid, isAlive }: SimulatedProcess, message: string): void {
-    if (isAlive) this.#reporter.reportDataLoss(`server ${sid} ${message}`);
+    if (isAlive && !this.#faultModel.hasAlteredFiles(sid))
+      this.#reporter.reportDataLoss(`server ${sid} ${message}`);
   }
 }

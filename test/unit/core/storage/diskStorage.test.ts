@@ -448,6 +448,19 @@ describe("DiskStorage", () => {
     }
   });
 
+  it("reads the history that it has checked across its own snapshot at the start of an epoch", async () => {
+    const epochZxid = 1n << 32n;
+    const { storage, append, model } = await createFixture();
+    for (const zxid of [1n, 2n]) append(zxid);
+    await storage.drain();
+    await storage.takeSnapshot(Object.assign(new ModelSnapshotSource(model), { zxid: epochZxid }));
+    for (const zxid of [epochZxid + 1n, epochZxid + 2n]) {
+      append(zxid);
+      await storage.drain();
+    }
+    expect(await readDiff(storage, 2n, epochZxid + 2n)).to.deep.equal([epochZxid + 1n, epochZxid + 2n]);
+  });
+
   it("returns no history for a learner whose last transaction was never committed", async () => {
     const { storage, append } = await createFixture();
     const epochZxid = 1n << 32n;

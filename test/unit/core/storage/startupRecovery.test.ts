@@ -329,19 +329,24 @@ describe("data directory handling during recovery", () => {
       expect(existsSync(join(snapshotDir, "../initialize"))).to.equal(false);
     }));
 
-  it("fails without modifying any files if a log is a dangling symlink", function () {
+  it("fails for a dangling symlink only if it needs that log", function () {
     skipUnless(this, "symlinks");
     return withSplitDirs(async (dataDir, log) => {
-      renameSync(join(log, "log.1"), join(log, "../moved"));
-      symlinkSync(join(log, "../off/log.1"), join(log, "log.1"));
-      writeFileSync(join(dataDir, "snapshot.7d.tmp"), "x");
-      const { error } = await runRecovery(dataDir, log);
-      expect(error).to.include({ code: "MISSING_FOLDER", exitCode: 3 });
-      expect(error?.message).to.include(`${join(log, "log.1")} is listed in its directory`);
-      expect(existsSync(join(dataDir, "snapshot.7d.tmp"))).to.equal(true);
-      rmSync(join(log, "log.1"));
-      renameSync(join(log, "../moved"), join(log, "log.1"));
-      expect((await runRecovery(dataDir, log)).lastZxid).to.equal("0x9a");
+      const outcomes = [];
+      for (const name of readdirSync(log).sort()) {
+        const path = join(log, name);
+        renameSync(path, join(log, "../moved"));
+        symlinkSync(join(log, "../off"), path);
+        const { error, lastZxid } = await runRecovery(dataDir, log);
+        if (error)
+          expect(error)
+            .to.include({ exitCode: 3 })
+            .and.have.property("message")
+            .that.includes(`${path} is listed in its directory`);
+        outcomes.push(error ? "fails" : lastZxid);
+        renameSync(join(log, "../moved"), path);
+      }
+      expect([...new Set(outcomes)]).to.deep.equal(["0x9a", "fails"]);
     });
   });
 

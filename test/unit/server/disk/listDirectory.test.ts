@@ -50,7 +50,7 @@ describe("listDirectory", () => {
     const names = Array.from({ length: 1000 }, (_, index) => `log.${index}`);
     let [pendingCount, roundTripCount] = [0, 0];
     const entries = await listDirectory(dir, {
-      readdir: async () => names.map((name) => ({ name, isFile: () => true })),
+      readdir: async () => names.map((name) => ({ name, isFile: () => true, isSymbolicLink: () => false })),
       stat: async () => {
         if (pendingCount++ === 0) roundTripCount++;
         await Promise.resolve();
@@ -98,11 +98,13 @@ describe("listDirectory", () => {
     expect(await listDirectory(dir, directoryOps)).to.deep.equal([{ name: "snapshot.0", size: 5 }]);
   });
 
-  it("fails if a log file is a dangling or circular symlink", async function () {
+  it("lists a log file that is a dangling symlink, and fails when it is opened", async function () {
     skipUnless(this, "symlinks");
     renameSync(join(dir, "log.1"), join(dir, "kept"));
     symlinkSync(join(dir, "off/log.1"), join(dir, "log.1"));
-    expect(await getErrorMessage(listDirectory(dir, nodeDirectoryOps, false))).to.match(
+    for (const needsSizes of [false, true])
+      expect((await nodeFileSystem.list(dir, needsSizes))?.map(({ name }) => name)).to.include("log.1");
+    expect(await getErrorMessage(nodeFileSystem.open(join(dir, "log.1"), "r"))).to.match(
       /log\.1 is listed in its directory.*mount or restore/,
     );
     rmSync(join(dir, "log.1"));

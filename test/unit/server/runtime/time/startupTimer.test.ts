@@ -14,6 +14,7 @@ describe("StartupTimer", () => {
         snapshotZxid,
         txnCount,
         txnBytes: 0,
+        replayedLogs: [],
         fileCount: 1,
         hadInitializeFile: false,
         hasLostLogs: false,
