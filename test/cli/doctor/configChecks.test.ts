@@ -53,7 +53,8 @@ describe("zabra doctor", function () {
     renameSync(join(dataDir, "version-2", "snapshot.0"), join(dataDir, "version-2", "snapshot.5"));
     writeConfig(dataDir, "clientPort=0");
     const server = await startServer({ dataDir });
-    const findings = await getFindings().finally(() => server.stop());
+    const findings = await getFindings();
+    await server.stop();
     expect(findings.filter(({ kind }) => kind === "folder")).to.deep.equal([]);
     expect(getSingleFinding(await getFindings(), "folder").cause).to.contain("no transaction logs");
   });

@@ -379,9 +379,9 @@ describe("DiskStorage", () => {
     await readZxids(reader, 2n, 3n);
     const list = disk.list.bind(disk);
     const inspectedNames = new Set<string>();
-    disk.list = async (directory, needsSizes = true) => {
+    disk.list = async (directory, needsSizes) => {
       const entries = (await list(directory, needsSizes)) ?? [];
-      if (needsSizes) for (const { name } of entries) inspectedNames.add(name);
+      if (needsSizes !== false) for (const { name } of entries) inspectedNames.add(name);
       return entries;
     };
     expect(await readZxids(reader, 3n, 5n)).to.deep.equal([4n, 5n]);

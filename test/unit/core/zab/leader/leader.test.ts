@@ -303,6 +303,20 @@ describe("Leader", () => {
     expect(fixture.closedConnections).to.deep.equal([]);
   });
 
+  it("does not apply the concurrent synchronization limit to an observer that is a proposed voter", () => {
+    const { fixture } = startEstablishedLeader({ maxConcurrentSyncs: { SNAP: 1, DIFF: 1 } });
+    fixture.isSlow = true;
+    fixture.configs.lastSeen = fiveServerConfig.withVersion(epochZxid + 1n);
+    for (const sid of [11n, 4n, 12n])
+      fixture.send(
+        fixture.connectLearner(sid, false),
+        PacketType.ACKEPOCH,
+        5n,
+        AckEpoch.encode({ currentEpoch: 0 }),
+      );
+    expect(fixture.closedConnections).to.deep.equal(["12: too many concurrent SNAP syncs (2 in progress)"]);
+  });
+
   it("applies the concurrent synchronization limit to observers but not to followers", () => {
     const { fixture } = startEstablishedLeader({ maxConcurrentSyncs: { SNAP: 2, DIFF: 1 } });
     fixture.isSlow = true;

@@ -117,6 +117,21 @@ describe("LearnerSyncer", () => {
     expect([runInterruptedSync(epochZxid + 2n), fixture.openReaderCount]).to.deep.equal(["SNAP", 0]);
   });
 
+  it("sends that snapshot as the next leader if the failed DIFF has ended the role", () => {
+    const syncRetryBySid = new Map();
+    const startRole = (): void => {
+      ({ fixture, follower } = startEstablishedLeader({ syncRetryBySid }));
+      openSession({ fixture, follower });
+      commitWrites(600);
+    };
+    startRole();
+    const learner = startSlowSync(epochZxid + 2n);
+    fixture.loggedTxns.length = 1;
+    finishBatch(learner);
+    startRole();
+    expect(runInterruptedSync(epochZxid + 2n)).to.equal("SNAP");
+  });
+
   it("sends a snapshot to a learner that gave up while the logs were being checked", () => {
     commitWrites(600);
     fixture.leader.learners.onConnectionLost(startSync(epochZxid + 2n), "closed");
