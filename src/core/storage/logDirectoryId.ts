@@ -134,16 +134,19 @@ export class LogDirectory {
     await markLogsLost(fileSystem, this.#dirs);
   }
 
-  /** Rejects if the directory is gone or has another ID, so that the logs never span two volumes. */
+  /**
+   * Rejects if the directory is gone or has another ID, so that the logs never span two volumes. A directory
+   * without an ID may be a blank volume, so the ID stops identifying the logs in case the old volume returns.
+   */
   async checkNotReplaced(): Promise<void> {
     if (this.#id === null) return;
     const path = `${this.#dirs.logs}/${directoryIdFileName}`;
     const id = await readExistingTextFile(this.#disk, path).catch(() => null);
-    const isReplaced =
-      id === null
-        ? (await this.#disk.list(this.#dirs.logs, false).catch(() => [])) === null
-        : id !== this.#id;
-    if (isReplaced) throw this.#createReplacedError();
+    if (id === this.#id) return;
+    const entries = id === null ? await this.#disk.list(this.#dirs.logs, false).catch(() => undefined) : null;
+    if (entries === null) throw this.#createReplacedError();
+    if (entries?.every(({ name }) => name !== directoryIdFileName) === true)
+      await markLogsLost(this.#disk, this.#dirs);
   }
 
   onLogCreated(name: string): void {

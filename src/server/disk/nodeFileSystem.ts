@@ -21,6 +21,7 @@ import {
 import { fsyncDirectory, writeFully, type WarningHandler } from "../../node/durableWrites.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import { getErrorMessage, toError } from "../../util/errorInspection.ts";
+import { ZabraError } from "../../util/zabraError.ts";
 import { createFileOps } from "./platformFileOps.ts";
 
 interface NamedEntry {
@@ -90,10 +91,12 @@ function isLinkedHistoryFile(entry: NamedEntry): boolean {
   return entry.isSymbolicLink() && (parseLogName(entry.name) ?? parseSnapshotName(entry.name)) !== null;
 }
 
-/** The error has no code, because ENOENT would be taken for a concurrent purge. */
-function createMissingTargetError(path: string): Error {
-  return new Error(
-    `${path} is listed in its directory but does not exist (ENOENT); if it is a symlink, mount or restore its target`,
+/** The error's code is not ENOENT, which would be taken for a concurrent purge. */
+function createMissingTargetError(path: string): ZabraError {
+  return new ZabraError(
+    `${path} is listed in its directory but does not exist (ENOENT)`,
+    "if it is a symlink, mount or restore its target",
+    { code: "MISSING_FOLDER", file: path },
   );
 }
 

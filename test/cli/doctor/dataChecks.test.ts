@@ -1,4 +1,13 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "chai";
 import { OpCode } from "../../../protocol/opcodes.ts";
@@ -15,6 +24,8 @@ import {
   listGoldenDiskSets,
   withGoldenCopy,
 } from "../../harness/goldenDisk.ts";
+import { skipUnless } from "../../harness/platform.ts";
+import { runCli } from "../cliProcess.ts";
 import { diagnoseDataDir, getSingleFinding, captureDirectoryState } from "./testHelpers.ts";
 
 const config = { "admin.enableServer": false };
@@ -41,6 +52,21 @@ describe("zabra doctor with a data directory", function () {
         expect(await canStart(dir), path).to.equal(!isFatal);
       });
     expect(fatalCount).to.be.greaterThan(5);
+  });
+
+  it("accepts a dangling symlink to an obsolete log, as a backup does", async function () {
+    skipUnless(this, "symlinks");
+    await withGoldenCopy("split_dirs", async (dir) => {
+      const [dataDir, logDir] = [join(dir, "data"), join(dir, "log", "version-2")];
+      rmSync(join(logDir, "log.1"));
+      symlinkSync(join(dir, "gone"), join(logDir, "log.1"));
+      for (const name of readdirSync(logDir))
+        renameSync(join(logDir, name), join(dataDir, "version-2", name));
+      const { findings } = await diagnoseDataDir(dataDir);
+      expect(findings.filter(({ weight }) => weight !== "note")).to.deep.equal([]);
+      const { code, stderr } = await runCli("backup", join(dir, "backups"), "--from", dataDir);
+      expect(code, stderr).to.equal(0);
+    });
   });
 
   it("reports which transactions are lost because of a corrupt log", async () => {

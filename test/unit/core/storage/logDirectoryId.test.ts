@@ -94,6 +94,14 @@ describe("the currentEpoch that a member reports in elections", () => {
       expect(await startWithLogDirs(snapshotDir, snapshotDir)).to.deep.equal([3, 3]);
     });
 
+    it("is 0 on the old log volume after a log was created on a blank volume that hid it", async () => {
+      const remount = disk.unmount(originalLogDir);
+      await disk.makeDirectory(originalLogDir);
+      await logDirectory.checkNotReplaced();
+      remount(disk);
+      expect(await startWithLogDirs(originalLogDir)).to.deep.equal([0]);
+    });
+
     it("is 0 if the old log volume is remounted while the server is running", async () => {
       const remount = disk.unmount(originalLogDir);
       await startWithLogDirs(originalLogDir);
