@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
@@ -50,7 +51,8 @@ export interface LogSummary {
 /** Reads all logs, oldest first, including those that are not needed at startup. */
 export async function summarizeLogs({ dirs, maxJuteLength }: DataLocation): Promise<LogSummary[]> {
   const summaries: LogSummary[] = [];
-  const logs = await listLogs(dirs.logs);
+  // The dry run of the startup reports a dangling symlink if that log is needed.
+  const logs = (await listLogs(dirs.logs)).filter(({ path }) => existsSync(path));
   const paths = logs.map(({ path }) => path);
   const lastWrittenIndex = await findLastWrittenLog(nodeFileSystem, paths, maxJuteLength);
   for (const [index, { path, zxid }] of logs.entries()) {

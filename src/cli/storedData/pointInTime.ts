@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { formatHex, getCounter, parseHex } from "../../../protocol/zxidAndHex.ts";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
@@ -60,20 +59,15 @@ export function formatLocalTime(timeMs: number): string {
   return `${localDate.toISOString().slice(0, 19).replace("T", " ")} ${utcOffset}`;
 }
 
-/**
- * Lists the logs in a directory, oldest first, with the zxid from each file name. Dangling symlinks before
- * the first real log count as purged.
- */
+/** Lists the logs in a directory, oldest first, with the zxid from each file name. */
 export async function listLogs(dir: string): Promise<{ name: string; path: string; zxid: bigint }[]> {
   const entries = (await nodeFileSystem.list(dir)) ?? [];
-  const logs = entries
+  return entries
     .flatMap(({ name }) => {
       const zxid = parseLogName(name);
       return zxid === null ? [] : [{ name, path: `${dir}/${name}`, zxid }];
     })
     .toSorted((a, b) => (a.zxid < b.zxid ? -1 : 1));
-  const firstIndex = logs.findIndex(({ path }) => existsSync(path));
-  return logs.slice(Math.max(firstIndex, 0));
 }
 
 /** Calls `onTxn` for each intact transaction in a log. Resolves with a description of how the log ends. */

@@ -136,7 +136,8 @@ export class LogDirectory {
 
   /**
    * Rejects if the directory is gone or has another ID, so that the logs never span two volumes. A directory
-   * without an ID may be a blank volume, so the ID stops identifying the logs in case the old volume returns.
+   * with neither an ID nor the newest log may be a blank volume, so the old volume must be distrusted if it
+   * returns.
    */
   async checkNotReplaced(): Promise<void> {
     if (this.#id === null) return;
@@ -145,8 +146,8 @@ export class LogDirectory {
     if (id === this.#id) return;
     const entries = id === null ? await this.#disk.list(this.#dirs.logs, false).catch(() => undefined) : null;
     if (entries === null) throw this.#createReplacedError();
-    if (entries?.every(({ name }) => name !== directoryIdFileName) === true)
-      await markLogsLost(this.#disk, this.#dirs);
+    const isBlank = entries?.every(({ name }) => name !== directoryIdFileName && name !== this.#newestLog);
+    if (isBlank === true) await markLogsLost(this.#disk, this.#dirs);
   }
 
   onLogCreated(name: string): void {

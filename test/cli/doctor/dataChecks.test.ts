@@ -54,7 +54,7 @@ describe("zabra doctor with a data directory", function () {
     expect(fatalCount).to.be.greaterThan(5);
   });
 
-  it("accepts a dangling symlink to an obsolete log, as a backup does", async function () {
+  it("accepts a dangling symlink to an obsolete log, which a backup rejects", async function () {
     skipUnless(this, "symlinks");
     await withGoldenCopy("split_dirs", async (dir) => {
       const [dataDir, logDir] = [join(dir, "data"), join(dir, "log", "version-2")];
@@ -65,7 +65,10 @@ describe("zabra doctor with a data directory", function () {
       const { findings } = await diagnoseDataDir(dataDir);
       expect(findings.filter(({ weight }) => weight !== "note")).to.deep.equal([]);
       const { code, stderr } = await runCli("backup", join(dir, "backups"), "--from", dataDir);
-      expect(code, stderr).to.equal(0);
+      expect(code).not.to.equal(0);
+      expect(stderr)
+        .to.match(/zabra.*log\.1 is listed in its directory/)
+        .and.not.include("    at ");
     });
   });
 

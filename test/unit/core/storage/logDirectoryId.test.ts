@@ -102,6 +102,14 @@ describe("the currentEpoch that a member reports in elections", () => {
       expect(await startWithLogDirs(originalLogDir)).to.deep.equal([0]);
     });
 
+    it("is preserved if directoryId was missing while a log was created", async () => {
+      await logDirectory.markComplete();
+      await disk.rename(`${originalLogDir}/directoryId`, `${originalLogDir}/moved`);
+      await logDirectory.checkNotReplaced();
+      await disk.rename(`${originalLogDir}/moved`, `${originalLogDir}/directoryId`);
+      expect(await startWithLogDirs(originalLogDir)).to.deep.equal([3]);
+    });
+
     it("is 0 if the old log volume is remounted while the server is running", async () => {
       const remount = disk.unmount(originalLogDir);
       await startWithLogDirs(originalLogDir);
