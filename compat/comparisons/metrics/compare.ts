@@ -130,7 +130,7 @@ function parseScrape(exposition: string): ScrapeResult {
  * have received their replies.
  */
 async function scrapeUntilStable(url: string): Promise<string> {
-  const timeDependentPattern = /^(jvm_|process_|uptime|open_file).*$/gm;
+  const timeDependentPattern = /^(jvm_|process_|zabra_memory_|uptime|open_file).*$/gm;
   for (let previousText = ""; ; await sleep(200)) {
     const currentText = await (await fetch(url)).text();
     if (currentText.replaceAll(timeDependentPattern, "") === previousText) return currentText;
