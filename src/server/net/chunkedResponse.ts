@@ -40,9 +40,14 @@ export function sendChunks(
 ): void {
   // A client may half-close the connection after sending its request, as in `echo wchc | ncat`.
   if (output instanceof Socket) output.allowHalfOpen = true;
-  const stop = (): void => void chunks.return("");
+  let isStopped = false;
+  const stop = (): void => {
+    isStopped = true;
+    chunks.return("");
+  };
   const writeNextChunk = (): void => {
-    if (!output.writable) return stop();
+    // An HTTP response stays `writable` after its client has disconnected.
+    if (isStopped || output.destroyed || !output.writable) return stop();
     const { value, done } = chunks.next();
     const canContinue = value === "" || output.write(value);
     if (done === true) {

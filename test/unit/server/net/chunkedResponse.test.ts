@@ -1,7 +1,8 @@
 import { once } from "node:events";
+import { createServer as createHttpServer } from "node:http";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { expect } from "chai";
-import { sendChunks } from "../../../../src/server/net/chunkedResponse.ts";
+import { sendChunks, waitForChunkSlot } from "../../../../src/server/net/chunkedResponse.ts";
 
 const textChunk = "x".repeat(64 * 1024);
 
@@ -144,5 +145,25 @@ describe("sendChunks", () => {
     client.resume();
     await generatorClosed;
     expect(isSent).to.equal(false);
+  });
+});
+
+describe("sendChunks with an HTTP response", () => {
+  it("stops without an error if an HTTP client disconnects between two chunks", async () => {
+    const server = createHttpServer().listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
+    client.write("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    const [, response] = await once(server, "request");
+    let hasCompleted = false;
+    function* generatePauses(): Generator<string, string> {
+      for (;;) yield "";
+    }
+    sendChunks(response, generatePauses(), () => (hasCompleted = true));
+    client.destroy();
+    await once(response, "close");
+    await waitForChunkSlot();
+    server.close();
+    expect(hasCompleted).to.equal(false);
   });
 });
