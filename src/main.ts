@@ -39,7 +39,7 @@ async function main(args: readonly string[]): Promise<number> {
     }
     case "snapshot": {
       const { runSnapshot } = await import("./cli/inspect/snapshotCommand.ts");
-      return runSnapshot(command.files, { json: command.json }, process.stdout);
+      return runSnapshot(command.files, command, process.stdout);
     }
     case "purge": {
       const { runPurge } = await import("./cli/purgeCommand.ts");

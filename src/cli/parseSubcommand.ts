@@ -2,6 +2,7 @@ import { formatVersion } from "../server/runtime/productVersion.ts";
 import { escapeInvisible } from "../util/escapeInvisible.ts";
 import { ExitCode } from "../util/exitCodes.ts";
 import { ZabraError } from "../util/zabraError.ts";
+import { isValidPath } from "../util/znodePaths.ts";
 import {
   commands,
   parseInteger,
@@ -43,7 +44,16 @@ const commandConverters: {
   }),
   status: ({ positionals: [file] }, defines) => ({ kind: "status", file, defines }),
   txnlog: ({ values, positionals }) => ({ kind: "txnlog", files: positionals, json: values.json }),
-  snapshot: ({ values, positionals }) => ({ kind: "snapshot", files: positionals, json: values.json }),
+  snapshot: ({ values: { json, du, path, depth, count }, positionals: files }) => {
+    if (!du && (path ?? depth ?? count) !== undefined)
+      throw new ZabraError("--path, --depth and --count apply only to the list of subtrees", "add --du");
+    if (path !== undefined && !isValidPath(path))
+      throw new ZabraError(
+        `invalid value ${JSON.stringify(path)} for --path`,
+        "expected a path such as /a/b",
+      );
+    return { kind: "snapshot", files, json, ...(du ? { du: { root: path, depth, count } } : {}) };
+  },
   purge: ({ values: { n }, positionals: [dataLogDir, dataDir = dataLogDir] }) => {
     if (n === undefined) throw new ZabraError("missing option -n", "specify how many snapshots to keep");
     return { kind: "purge", options: { dataLogDir, dataDir, retain: n } };

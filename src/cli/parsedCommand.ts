@@ -27,6 +27,12 @@ export type Command =
       readonly kind: "txnlog" | "snapshot";
       readonly files: readonly string[];
       readonly json: boolean;
+      /** Set for `zabra snapshot --du`. */
+      readonly du?: {
+        readonly root: string | undefined;
+        readonly depth: number | undefined;
+        readonly count: number | undefined;
+      };
     }
   | {
       readonly kind: "ensemble";

@@ -307,9 +307,16 @@ export const commands = {
     options: { json: jsonOption, help: helpOption },
   },
   snapshot: {
-    summary: "Print snapshots",
+    summary: "Print snapshots, or their largest subtrees",
     arguments: { "<files...>": "snapshot files from a version-2 directory" },
-    options: { json: jsonOption, help: helpOption },
+    options: {
+      du: createFlagOption("list the largest subtrees with their bytes and znodes"),
+      path: createStringOption("<path>", "with --du, the subtree to measure (default: /)"),
+      depth: createIntegerOption("with --du, the number of levels to list (default: 3)", 1),
+      count: createIntegerOption("with --du, the number of subtrees to list (default: 20)", 1),
+      json: jsonOption,
+      help: helpOption,
+    },
   },
   purge: {
     summary: "Delete old snapshots and transaction logs, even while a server is running",

@@ -349,7 +349,10 @@ export const commandTopics: Readonly<
   },
   snapshot: {
     group: "maintain",
-    examples: [["Print a snapshot as JSON Lines", "zabra snapshot --json zabra-data/version-2/snapshot.0"]],
+    examples: [
+      ["Print a snapshot as JSON Lines", "zabra snapshot --json zabra-data/version-2/snapshot.0"],
+      ["List the largest subtrees", "zabra snapshot --du zabra-data/version-2/snapshot.0"],
+    ],
     exitCodes: inspectionExitCodes,
   },
   purge: {

@@ -84,15 +84,18 @@ export class LineWriter {
 /**
  * Prints the files in order, stopping if the output pipe is closed. Resolves with exit code 0, or 1 if any
  * `printFile` call returned false.
+ *
+ * @param isOutputDeferred Whether `printFile` prints its results only after it has read the file.
  */
 export async function printFiles(
   files: readonly string[],
   stream: NodeJS.WritableStream,
   printFile: (file: string, output: LineWriter) => Promise<boolean>,
+  isOutputDeferred = false,
 ): Promise<number> {
   const output = new LineWriter(stream);
   // Progress would mix with output that reaches a terminal, directly or through a pager.
-  const isQuiet = stream !== process.stdout || !fstatSync(process.stdout.fd).isFile();
+  const isQuiet = stream !== process.stdout || !(isOutputDeferred || fstatSync(process.stdout.fd).isFile());
   let exitCode = 0;
   for (const file of files) {
     if (output.isClosed) break;

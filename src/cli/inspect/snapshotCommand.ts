@@ -1,6 +1,7 @@
 import { basename } from "node:path";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
+import { defaultSizeOptions } from "../../client/subtree/subtreeSizes.ts";
 import { inspectSnapshot, type SnapshotNode } from "../../core/storage/snapshotFormat.ts";
 import { readSnapshot } from "../../core/storage/snapshotReader.ts";
 import type { SnapshotSink } from "../../core/storage/types.ts";
@@ -8,6 +9,7 @@ import { computeNodeDigest, DigestSum } from "../../core/tree/znode/nodeDigest.t
 import { StatOffset } from "../../core/tree/znode/statLayout.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
+import type { Command } from "../parsedCommand.ts";
 import {
   describeFileError,
   formatAcl,
@@ -18,23 +20,36 @@ import {
   type JsonRow,
   type JsonValue,
 } from "./output.ts";
+import { printSubtreeSizes } from "./snapshotSizes.ts";
+
+type SnapshotOptions = Pick<Extract<Command, { kind: "txnlog" | "snapshot" }>, "json" | "du">;
 
 /** Maximum record length. Large enough for records from any server, regardless of its jute.maxbuffer. */
 const maxJuteLength = 1 << 30;
 
 /**
  * Implements `zabra snapshot FILE…`: prints the sessions, ACLs and nodes in each snapshot file as text or
- * JSON Lines, followed by a summary. Resolves with exit code 0, or 1 if any file is not a valid snapshot.
+ * JSON Lines, followed by a summary. With `--du`, prints the largest subtrees instead. Resolves with exit
+ * code 0, or 1 if any file is not a valid snapshot.
  */
 export async function runSnapshot(
   files: readonly string[],
-  options: { readonly json: boolean },
+  options: SnapshotOptions,
   stdout: NodeJS.WritableStream,
 ): Promise<number> {
-  return printFiles(files, stdout, (file, output) => printSnapshot(file, options.json, output));
+  return printFiles(
+    files,
+    stdout,
+    (file, output) => printSnapshot(file, options, output),
+    options.du !== undefined,
+  );
 }
 
-async function printSnapshot(path: string, isJson: boolean, output: LineWriter): Promise<boolean> {
+async function printSnapshot(
+  path: string,
+  { json: isJson, du }: SnapshotOptions,
+  output: LineWriter,
+): Promise<boolean> {
   const name = basename(path);
   let file;
   try {
@@ -46,8 +61,14 @@ async function printSnapshot(path: string, isJson: boolean, output: LineWriter):
     const throttledFile = output.withBackpressure(file);
     const { problem } = await inspectSnapshot(throttledFile);
     if (problem !== null) throw new Error(problem);
+    const read = (sink: SnapshotSink): Promise<unknown> =>
+      readSnapshot(throttledFile, maxJuteLength, sink, createGzipInflater);
+    if (du !== undefined) {
+      const { root = "/", depth = defaultSizeOptions.depth, count = defaultSizeOptions.count } = du;
+      return await printSubtreeSizes(read, { root, depth, count }, isJson, output);
+    }
     const printer = new SnapshotPrinter(output, isJson);
-    await readSnapshot(throttledFile, maxJuteLength, printer, createGzipInflater);
+    await read(printer);
     printer.printSummary(name);
     return true;
   } catch (error) {

@@ -34,7 +34,7 @@ import { flushOutput, shutdownFlushTimeoutMs, stopSignals } from "../signals.ts"
 import { withProgress } from "../terminal/progress.ts";
 import { ChangeSummary, writeChanges } from "../transfer/applyImportOrRestore.ts";
 import { readCopySource } from "../transfer/readServerTree.ts";
-import { quoteArgument, type CommandContext, type ShellCommand } from "./commandParser.ts";
+import { getPositiveOption, quoteArgument, type CommandContext, type ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
 import { CommandExit, type ShellOutput } from "./output.ts";
 import type { RawClient } from "./rawClient.ts";
@@ -65,10 +65,7 @@ const treeCommand: ShellCommand = {
   optionSpec: { values: ["L"] },
   maxArgs: 1,
   async run(context, { args: [path = "/"], options }) {
-    const depthOption = options.get("L");
-    if (depthOption !== undefined && !/^0*[1-9]\d*$/.test(depthOption))
-      throw new CliError(`invalid depth ${depthOption} for -L; expected a positive integer`);
-    const depth = depthOption === undefined ? Infinity : Number(depthOption);
+    const depth = getPositiveOption(options, "L", "depth") ?? Infinity;
     const client = await context.session.getClient();
     const { names } = await client.getChildren(path);
     context.output.printStyledResult({ path }, () => context.output.colorize("blue", path));

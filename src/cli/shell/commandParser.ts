@@ -1,3 +1,4 @@
+import { commands } from "../arguments/commandTable.ts";
 import { CliError, UncaughtError } from "./errors.ts";
 import type { ShellOutput } from "./output.ts";
 import type { ShellSession } from "./session.ts";
@@ -141,7 +142,12 @@ function stripQuotes(token: string): string {
 }
 
 function createUnknownOptionError(token: string): CliError {
-  return createCommonsCliError("UnrecognizedOptionException", `Unrecognized option: ${token}`);
+  const name = token.replace(/^--?|=.*/gs, "").replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
+  const hint =
+    name.length > 1 && Object.hasOwn(commands.shell.options, name)
+      ? `\n${token} is an option of the shell, so put it before the command`
+      : "";
+  return createCommonsCliError("UnrecognizedOptionException", `Unrecognized option: ${token}${hint}`);
 }
 
 function createCommonsCliError(name: string, message: string): CliError {
@@ -263,4 +269,16 @@ export function splitLine(line: string): string[] {
   return Array.from(line.matchAll(tokenPattern), ([, token]) =>
     /^(["']).*\1$/s.test(token) && token.length > 1 ? token.slice(1, -1) : token,
   );
+}
+
+/** Returns the value of an option that takes a positive integer, or undefined if the option is absent. */
+export function getPositiveOption(
+  options: ParsedShellArgs["options"],
+  name: string,
+  description: string,
+): number | undefined {
+  const text = options.get(name);
+  if (text !== undefined && !/^0*[1-9]\d*$/.test(text))
+    throw new CliError(`invalid ${description} ${text} for -${name}; expected a positive integer`);
+  return text === undefined ? undefined : Number(text);
 }

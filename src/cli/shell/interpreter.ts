@@ -3,6 +3,7 @@ import { toError } from "../../util/errorInspection.ts";
 import { NoServerError } from "../connection/openConnection.ts";
 import { copyMoveCommands, interactiveCommands, searchCommands } from "./additionalCommands.ts";
 import { parseInt32, runCommand, splitLine, type ShellCommand } from "./commandParser.ts";
+import { duCommand } from "./duCommand.ts";
 import { CliError, toCliError, UncaughtError } from "./errors.ts";
 import { CommandExit, type ShellOutput } from "./output.ts";
 import { quotaCommands } from "./quotaCommands.ts";
@@ -41,7 +42,7 @@ function formatZkCliHelp(): string {
 
 /** The commands that zkCli does not have, keyed by name. */
 export const extraCommands: ReadonlyMap<string, ShellCommand> = new Map(
-  Object.entries({ ...searchCommands, ...copyMoveCommands, ...interactiveCommands }),
+  Object.entries({ ...searchCommands, du: duCommand, ...copyMoveCommands, ...interactiveCommands }),
 );
 
 /** Returns the names of all commands, for interactive use. */

@@ -14,12 +14,12 @@ import { CliError } from "./errors.ts";
  */
 export class RawClient {
   readonly zk: ZooKeeper;
-  readonly #chroot: string;
+  readonly chroot: string;
   readonly #pendingCalls = new Set<AnyCall>();
 
   constructor(zk: ZooKeeper, connectString: string) {
     this.zk = zk;
-    this.#chroot = parseConnectStringOrSrv(connectString).chroot;
+    this.chroot = parseConnectStringOrSrv(connectString).chroot;
   }
 
   /**
@@ -52,12 +52,12 @@ export class RawClient {
   toServerPath(path: string, isSequential = false): string {
     const pathError = getPathError(isSequential ? `${path}1` : path);
     if (pathError !== null) throw new CliError(pathError);
-    return path === "/" && this.#chroot !== "" ? this.#chroot : this.#chroot + path;
+    return path === "/" && this.chroot !== "" ? this.chroot : this.chroot + path;
   }
 
   /** Removes the chroot from a path returned by the server. */
   toClientPath(serverPath: string): string {
-    return serverPath === this.#chroot ? "/" : serverPath.slice(this.#chroot.length);
+    return serverPath === this.chroot ? "/" : serverPath.slice(this.chroot.length);
   }
 
   getData(path: string): Promise<GetDataResponse> {

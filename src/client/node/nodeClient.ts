@@ -2,13 +2,12 @@ import "../../cli/launch/throwOnOldNode.ts";
 import "../../util/disposePolyfill.ts";
 import { anyRule, checkOptions, type OptionRules } from "../../util/optionValidation.ts";
 import { baseConnectRules, openSession, type BaseConnectOptions } from "../openSession.ts";
-import type { ClientPlatform, KerberosOptions } from "../platform.ts";
-import { openWebSocketLink } from "../session/webSocketLink.ts";
+import type { KerberosOptions } from "../platform.ts";
 import type { ZooKeeper } from "../zooKeeper.ts";
 import { checkKerberosOptions } from "./kerberosOptions.ts";
+import { createLinkFactory } from "./linkFactory.ts";
 import { nodePlatform } from "./platform.ts";
-import { openTcpLink } from "./tcpLink.ts";
-import { createTlsSettings, type TlsOptions } from "./tls.ts";
+import type { TlsOptions } from "./tls.ts";
 
 /** Options for `connect`. All are optional. */
 export interface ConnectOptions extends BaseConnectOptions {
@@ -34,20 +33,6 @@ export async function connect(connectString: string, options: ConnectOptions = {
     connectString,
     sessionOptions,
   );
-}
-
-async function createLinkFactory(
-  connectString: string,
-  tls: TlsOptions | false,
-): Promise<ClientPlatform["open"]> {
-  const tlsSettings = tls === false ? undefined : createTlsSettings(tls);
-  if (!/^[\s,]*wss?:/i.test(connectString))
-    return (server, listener) => openTcpLink(server, listener, tlsSettings);
-  if (tls !== false && !/^[\s,]*wss:/i.test(connectString))
-    throw new TypeError(`the tls option requires wss:// URLs, got ${connectString}`);
-  const { openNodeWebSocket } = await import("./webSocket.ts");
-  return ({ url = "" }, listener) =>
-    openWebSocketLink(url, listener, () => openNodeWebSocket(url, tlsSettings));
 }
 
 export type { KerberosOptions, TlsOptions };

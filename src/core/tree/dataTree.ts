@@ -21,6 +21,7 @@ import {
 } from "./nodeRef.ts";
 import { NodeTable } from "./nodeTable.ts";
 import { QuotaRegistry } from "./quota/usageTracker.ts";
+import { scanSizes } from "./sizeScan.ts";
 import { TreeDigest } from "./treeDigest.ts";
 import { TreeSnapshot } from "./treeSnapshot.ts";
 import { readOwnerKind, type OwnerKind, type OwnerOptions } from "./znode/ephemeralOwner.ts";
@@ -211,6 +212,27 @@ export class TreeReader {
       largestPath: names.getPath(largestSlot) || "/",
       largestBytes: data.getLength(largestSlot),
     };
+  }
+
+  /** Returns up to `maxCount` znodes whose sequence counter is at least `minCounter`. */
+  findHighSequenceCounters(minCounter: number, maxCount: number): { path: string; counter: number }[] {
+    const { names, slotCount } = this.nodes;
+    const znodes = [];
+    for (let slot = 0; slot < slotCount && znodes.length < maxCount; slot++) {
+      const counter = this.getStatBlock(slot).getInt(this.getStatOffset(slot) + StatOffset.cversion);
+      if (counter >= minCounter && names.isUsed(slot))
+        znodes.push({ path: names.getPath(slot) || "/", counter });
+    }
+    return znodes;
+  }
+
+  /** See `scanSizes`. */
+  scanSizes(
+    root: NodeRef,
+    cursor: number,
+    canRead: (acl: readonly ACL[]) => boolean,
+  ): ReturnType<typeof scanSizes> {
+    return scanSizes(this.nodes, this.acls, root, cursor, canRead);
   }
 
   /** Returns the total number of descendants, as reported by getAllChildrenNumber. */

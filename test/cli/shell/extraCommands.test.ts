@@ -32,6 +32,12 @@ describe("zabra shell", () => {
     expect(await runCommands(server, ["tree -L 1 /a"])).to.equal("/a\n├── b\n└── x\n");
   });
 
+  it("explains that an option of the shell must precede the command", async () => {
+    expect(await runCommands(server, ["get /a --server zk1"])).to.include(
+      "Unrecognized option: --server\n--server is an option of the shell, so put it before the command",
+    );
+  });
+
   it("reports missing or unreadable znodes in the find, diff and tree commands", async () => {
     const noNodeMessage = "Node does not exist: /none\n";
     expect(await runCommands(server, ["find /none x", "diff /a /none"])).to.equal(

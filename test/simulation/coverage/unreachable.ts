@@ -37,7 +37,10 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "zab/leader/leader.ts": ["proposalStats"],
     "zab/observerMaster.ts": ["size"],
   },
-  "Called only by the offline commands": { "storage/logReader.ts": ["classifyTailStrictly"] },
+  "Called only by the offline commands": {
+    "storage/logReader.ts": ["classifyTailStrictly"],
+    "tree/dataTree.ts": ["findHighSequenceCounters"],
+  },
   "Used only by a standalone server or `zabra observe`; the simulator runs only ensemble members": {
     "zab/peer/configStore.ts": ["replace"],
     "storage/memoryStorage.ts": [

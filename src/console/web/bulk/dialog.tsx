@@ -208,6 +208,12 @@ function OperationForm({ operation, state, task, submit, reset, dismiss }: Opera
   );
 }
 
+/** Closes the dialog when the user follows a link in its results. */
+export function closeDialogOnClick({ currentTarget, ctrlKey, metaKey }: MouseEvent): void {
+  // With Ctrl or Cmd, the link opens in a new tab, so keep the results open.
+  if (currentTarget instanceof Element && !ctrlKey && !metaKey) currentTarget.closest("dialog")?.close();
+}
+
 /** A labeled checkbox. */
 export function Checkbox(props: { name: string; label: string; isChecked?: boolean }): JSX.Element {
   return (

@@ -5,7 +5,7 @@ import { toSortedNames } from "../../../client/operationCodec.ts";
 import { escapeInvisible } from "../../../util/escapeInvisible.ts";
 import { formatCount, formatPath, getBasename } from "../format.ts";
 import { buildZnodeHref } from "../router.ts";
-import { Checkbox, type BulkOperation } from "./dialog.tsx";
+import { Checkbox, closeDialogOnClick, type BulkOperation } from "./dialog.tsx";
 import { decompress, isGzip, maxDecompressedBytes } from "./gzip.ts";
 import { formatPathList } from "./report.ts";
 import { scanSubtrees } from "./scanSubtrees.ts";
@@ -28,7 +28,7 @@ export function createSearchOperation(rootPath: string): BulkOperation {
     <ul class="chores-hits" aria-label="Results" hidden={matches.value.length === 0}>
       {matches.value.map(({ path, excerpt }) => (
         <li key={path}>
-          <a class="mono" href={buildZnodeHref(path)} onClick={handleLinkClick}>
+          <a class="mono" href={buildZnodeHref(path)} onClick={closeDialogOnClick}>
             {formatPath(path)}
           </a>{" "}
           <code>{excerpt}</code>
@@ -95,9 +95,4 @@ export function createSearchOperation(rootPath: string): BulkOperation {
       };
     },
   };
-}
-
-function handleLinkClick({ currentTarget, ctrlKey, metaKey }: MouseEvent): void {
-  // With Ctrl or Cmd, the link opens in a new tab, so keep the results open.
-  if (currentTarget instanceof Element && !ctrlKey && !metaKey) currentTarget.closest("dialog")?.close();
 }

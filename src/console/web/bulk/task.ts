@@ -25,12 +25,15 @@ export const concurrencyOptions: ConcurrencyOptions = { limit: 100, refillAt: 0 
 
 const isConnected = (state?: string): boolean => state === "connected" || state === "read-only";
 
+/** Returns the chroot of `zabra console`, or an empty string. */
+export const getChroot = (): string => environment.peek().gateway?.chroot ?? "";
+
 /** Whether the console uses a chroot, which hides quotas and makes `/zookeeper` an ordinary znode. */
-export const hasChroot = (): boolean => (environment.peek().gateway?.chroot ?? "") !== "";
+export const hasChroot = (): boolean => getChroot() !== "";
 
 /** Prepends the chroot of `zabra console` to a request's paths, because raw requests bypass the chroot. */
 function applyChroot<T extends object>(request: T): T {
-  const chroot = environment.peek().gateway?.chroot ?? "";
+  const chroot = getChroot();
   if (chroot === "") return request;
   if (Array.isArray(request)) return request.map((op) => ({ ...op, record: applyChroot(op.record) })) as T;
   return "path" in request ? { ...request, path: toServerPath(String(request.path), chroot) } : request;
@@ -112,9 +115,18 @@ export class BulkTask {
     path: string,
     record: RequestBody<Type>,
   ): Promise<ReplyBody<Type>> {
+    return this.requestWithoutChroot(type, path, applyChroot(record));
+  }
+
+  /** Like `request`, for a record that already has the paths as the server sees them. */
+  async requestWithoutChroot<Type extends RequestType>(
+    type: Type,
+    path: string,
+    record: RequestBody<Type>,
+  ): Promise<ReplyBody<Type>> {
     this.throwIfStopped();
     if (zk.value === null) throw new InterruptedError("Not connected");
-    const call = getSession(zk.value).request(type, path, applyChroot(record));
+    const call = getSession(zk.value).request(type, path, record);
     this.#pendingCalls.add(call);
     try {
       const { body, zxid } = await call.reply;

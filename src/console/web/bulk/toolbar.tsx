@@ -11,6 +11,7 @@ import { createAclOperation } from "./editAcl.tsx";
 import { createExportOperation, createImportOperation } from "./importExport.tsx";
 import { createSearchOperation } from "./search.tsx";
 import { getSelectedRoots, isSystemPath, selectedPaths, setSelected } from "./selection.ts";
+import { createSizesOperation } from "./sizes.tsx";
 
 function renderButton(label: string, createOperation: () => BulkOperation, className = ""): JSX.Element {
   return (
@@ -48,6 +49,7 @@ export function BulkToolbar({ path }: { path?: string }): JSX.Element | null {
     >
       {isSelection && <strong role="status">{formatNumber(selectedPaths.value.size)} selected</strong>}
       {!isSelection && renderButton("Search", () => createSearchOperation(path))}
+      {!isSelection && renderButton("Sizes", () => createSizesOperation(path))}
       {canMove &&
         renderButton(`Copy${labelSuffix}`, () => createCopyOperation("Copy", getPaths(), isSelection))}
       {canMove &&

@@ -20,6 +20,7 @@ import { WatcherMode, type WatchManager, type WatchTables } from "../watches/wat
 import { writeMultiHeader } from "../writes/applyTxn.ts";
 import { isReadOp, readMultiOps } from "../writes/prepareMulti.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
+import { handleSizeScan } from "./sizeScanRequest.ts";
 import {
   handleWatchRequest,
   peekSetWatches,
@@ -86,8 +87,11 @@ class ReadExecutor {
     switch (type) {
       case OpCode.exists:
         return this.#exists(connection, reader.readString(), reader.readBoolean(), out);
-      case OpCode.getData:
-        return this.#getData(connection, reader.readString(), reader.readBoolean(), out);
+      case OpCode.getData: {
+        const path = reader.readString();
+        const err = this.#getData(connection, path, reader.readBoolean(), out);
+        return err === ErrorCode.NONODE ? handleSizeScan(this.#server, connection, path, out) : err;
+      }
       case OpCode.getChildren:
         return this.#getChildren(connection, reader.readString(), reader.readBoolean(), out, false);
       case OpCode.getChildren2:

@@ -1,5 +1,9 @@
+import { JuteWriter } from "../../../../protocol/jute/writer.ts";
+import { endCursor, formatSizeScanPath, SizeScanPage } from "../../../../protocol/records/sizeScan.ts";
 import { StatPersisted } from "../../../../protocol/records/snapshot.ts";
+import { handleSizeScan } from "../../../../src/core/requests/pipeline/sizeScanRequest.ts";
 import type { ZooKeeperServer } from "../../../../src/core/requests/zooKeeperServer.ts";
+import type { Tree } from "../../../../src/core/tree/tree.ts";
 import type { Cluster } from "../cluster.ts";
 import { strayZnodePrefix } from "../faults/dataFaults.ts";
 import type { SimulatedProcess } from "../simulatedProcess.ts";
@@ -29,6 +33,9 @@ export function checkAgreement(cluster: Cluster, referenceTree: ReferenceTree): 
       ? []
       : cluster.releases.getRelease(sid).findQuotaMismatches(tree))
       reporter.reportViolation(`server ${sid}: ${mismatch}`);
+    // The tree of the last release has no size scan.
+    if (tree?.scanSizes !== undefined)
+      checkSizeScan(tree, (message) => reporter.reportViolation(`server ${sid}: ${message}`));
   }
   for (const path of new Set([...Object.keys(firstDump), ...referenceTree.listPaths()])) {
     // Ignore the stray znodes added by `injectDivergence()`. A diverged server may become leader before a
@@ -71,6 +78,22 @@ export function checkNoLeaks(cluster: Cluster, workloads: readonly Workload[]): 
     const stats = new Map(znodes.map(([path, line]) => [path, parseStat(line)]));
     for (const workload of workloads) workload.checkFinalState?.({ stats, wallMs: core.clock.wallMs });
   }
+}
+
+/** Checks that a size scan finds every znode, after the faults have reused slots and replaced the tree. */
+function checkSizeScan(tree: Tree, report: (message: string) => void): void {
+  const server = { tree, options: { access: { isAllowed: () => true } } } as unknown as ZooKeeperServer;
+  let znodeCount = 0;
+  for (let cursor = 0; cursor !== endCursor;) {
+    const out = new JuteWriter();
+    handleSizeScan(server, { authIds: [], establishedMs: 0 }, formatSizeScanPath({ root: "/", cursor }), out);
+    const page = SizeScanPage.decode(out.view(4));
+    znodeCount += page.entries?.length ?? 0;
+    cursor = page.nextCursor;
+  }
+  // `nodeCount` counts the root twice.
+  if (znodeCount !== tree.nodeCount - 1)
+    report(`a size scan found ${znodeCount} of ${tree.nodeCount - 1} znodes`);
 }
 
 function dumpServerTree(cluster: Cluster, sid: bigint): TreeDump {
