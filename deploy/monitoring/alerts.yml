@@ -60,8 +60,11 @@ groups:
         annotations:
           summary: "99th percentile write latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}"
 
+      # A member of an ensemble throttles at globalOutstandingLimit divided by the number of other voters.
       - alert: ZooKeeperRequestsWait
-        expr: outstanding_requests{job="zookeeper"} > 800
+        expr: |
+          outstanding_requests{job="zookeeper"} > 800
+            or outstanding_requests{job="zookeeper"} > 800 / clamp_min(quorum_size{job="zookeeper"} - 1, 1)
         for: 2m
         labels: { severity: ticket }
         annotations:
@@ -76,14 +79,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is rejecting connections or requests because it reached a limit"
 
+      # The server reserves up to 192 descriptors, but at most a quarter, and never gives them to clients.
       - alert: ZooKeeperFilesRunOut
         expr: |
-          open_file_descriptor_count{job="zookeeper"} > 0.85 * max_file_descriptor_count{job="zookeeper"}
+          open_file_descriptor_count{job="zookeeper"} > 0.85 * (max_file_descriptor_count{job="zookeeper"} - 192)
+            and open_file_descriptor_count{job="zookeeper"} > 0.85 * 0.75 * max_file_descriptor_count{job="zookeeper"}
             and max_file_descriptor_count{job="zookeeper"} > 0
         for: 5m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} open file descriptors, more than 85% of its limit"
+          summary: "{{ $labels.instance }} has {{ $value }} open file descriptors, and will soon reject new clients"
 
       # The second condition covers members that do not report their memory limits, such as Apache ZooKeeper.
       - alert: ZooKeeperHeapFull
@@ -154,8 +159,9 @@ groups:
           summary: "the observer {{ $labels.instance }} restarts repeatedly"
           description: Read its last output line, and observe.log in its data directory.
 
+      # The observer exits after one scrape of this state, so the rule uses the last sample.
       - alert: ZooKeeperObserverDifferent
-        expr: zabra_observer_state{job="zabra-observer", state="different"} == 1
+        expr: last_over_time(zabra_observer_state{job="zabra-observer", state="different"}[1h]) == 1
         labels: { severity: ticket }
         annotations:
           summary: "the tree of the observer {{ $labels.instance }} differs from the ensemble's"

@@ -7,7 +7,7 @@ import type { AuthSettings } from "../../core/auth/settings.ts";
 import type { MasterConnection } from "../../core/zab/peer/peerIo.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { ProposedTxn } from "../../core/zab/roleInterfaces.ts";
-import { wallMs } from "../../node/realTime.ts";
+import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";
 import type { ElectionFailure } from "../../server/peers/electionDialer.ts";
 import type { ObserverServer, UnlistedObserver } from "../../server/peers/memberDeps.ts";
 import type { PacketStream } from "../../server/peers/packetSocket.ts";
@@ -43,6 +43,10 @@ export interface ObserverDeps {
   stop(reason: StopReason): void;
 }
 
+/** Clients that read the metrics less often are not waited for. */
+const maxScrapeIntervalMs = 65_000;
+const scrapePollIntervalMs = 200;
+
 /** Returns the voters' election addresses, which identify the ensemble. */
 export function getElectionAddresses({ voters }: MemberList): string[] {
   return voters.map(({ addresses: [{ host, electionPort }] }) => formatHostPort(host, electionPort));
@@ -73,6 +77,9 @@ export class Observer implements UnlistedObserver {
   #link: RateLimitedLeaderLink | null = null;
   /** The earliest time at which another snapshot may be fetched, in Unix milliseconds. */
   #nextSnapshotAllowedMs = 0;
+  /** The last two times at which the metrics were read. */
+  #scrapeTimesMs = [-Infinity, -Infinity];
+  #hasExportedDifference = false;
 
   constructor(deps: ObserverDeps) {
     this.#deps = deps;
@@ -130,7 +137,21 @@ export class Observer implements UnlistedObserver {
 
   *exportMetrics(chunks: Iterable<string>): Generator<string> {
     for (const chunk of chunks) yield this.#deps.policy.canExposeZnodeNames ? chunk : omitZnodeNames(chunk);
-    yield formatMetrics(this.status);
+    const { status } = this;
+    yield formatMetrics(status);
+    this.#scrapeTimesMs = [this.#scrapeTimesMs[1], monotonicMs()];
+    this.#hasExportedDifference ||= status.state === "different";
+  }
+
+  /** If Prometheus scrapes this observer, waits until it has seen the state `different`. */
+  async #waitForScrape(): Promise<void> {
+    const [previousMs, lastMs] = this.#scrapeTimesMs;
+    const intervalMs = lastMs - previousMs;
+    const deadlineMs = intervalMs <= maxScrapeIntervalMs ? lastMs + 2 * intervalMs : 0;
+    if (monotonicMs() >= deadlineMs) return;
+    // The last delay lets the response reach Prometheus.
+    for (let isDone = false; !isDone; await delay(scrapePollIntervalMs))
+      isDone = this.#hasExportedDifference || monotonicMs() >= deadlineMs;
   }
 
   onOpen(server: ObserverServer): void {
@@ -141,7 +162,8 @@ export class Observer implements UnlistedObserver {
     dataDir.updateState({ members: getElectionAddresses(members) });
     const verifier = new EnsembleVerifier(server, ensemble, clientOptions, {
       onReport: report,
-      onDifference: (zxid, details) => stop({ kind: "different", zxid, details }),
+      onDifference: (zxid, details) =>
+        void this.#waitForScrape().then(() => stop({ kind: "different", zxid, details })),
       onError: (error) => stop({ kind: "failed", error }),
     });
     this.#runtime = { server, verifier };
