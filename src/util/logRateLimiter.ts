@@ -34,3 +34,30 @@ export class LogRateLimiter {
     return suppressedCount;
   }
 }
+
+/** Allows a burst of log lines, and then a steady rate. Suits lines that each have another subject. */
+export class LogTokenBucket {
+  readonly #burstSize: number;
+  readonly #intervalMs: number;
+  /** The time at which the bucket is full again. */
+  #fullAtMs = -Infinity;
+  #suppressedCount = 0;
+
+  constructor(burstSize = 200, intervalMs = 500) {
+    this.#burstSize = burstSize;
+    this.#intervalMs = intervalMs;
+  }
+
+  /** See `LogRateLimiter.tryAcquire`. */
+  tryAcquire(nowMs: number): number | null {
+    const fullAtMs = Math.max(this.#fullAtMs, nowMs) + this.#intervalMs;
+    if (fullAtMs - nowMs > this.#burstSize * this.#intervalMs) {
+      this.#suppressedCount++;
+      return null;
+    }
+    this.#fullAtMs = fullAtMs;
+    const suppressedCount = this.#suppressedCount;
+    this.#suppressedCount = 0;
+    return suppressedCount;
+  }
+}

@@ -85,6 +85,10 @@ describe("monitoring a server with an -Xmx memory limit", function () {
       const { healthy, findings } = JSON.parse((await runCli("doctor", configFile, "--json")).stdout);
       expect(healthy).to.equal(false);
       expect(findings.map(({ kind }: { kind: string }) => kind)).to.include("memory");
+      const remoteResult = await runCli("doctor", `127.0.0.1:${clientPort}`);
+      expect([remoteResult.code, remoteResult.stdout.includes("memory is low")]).to.deep.equal([1, true]);
+      const { stdout } = await runCli("shell", "--server", `127.0.0.1:${clientPort}`, "du");
+      expect(stdout).to.match(/^ +500,00\d +1 {2}\/\d+$/m);
     } finally {
       client.close();
       await server.stop();

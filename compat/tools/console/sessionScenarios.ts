@@ -1,6 +1,7 @@
 import { equal, ok } from "node:assert/strict";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
+import { CreateFlags, RawClient } from "../../../test/harness/rawClient.ts";
 import { expectNoLongTasks, focusAndPress } from "./pageChecks.ts";
 import { pollUntil, visit, type Scenario } from "./scenario.ts";
 
@@ -9,6 +10,42 @@ const sessionCount = 5000;
 const concurrency = 50;
 
 export const sessionScenarios: readonly Scenario[] = [
+  {
+    title: "explains a session that expired before the console was opened",
+    async run(context) {
+      const { page, server, zk } = context;
+      const client = await RawClient.openSession(server.port, 1);
+      const address = `127.0.0.1:${client.socket.localPort}`;
+      await client.create("/owned", "", CreateFlags.ephemeral);
+      client.close();
+      await pollUntil(
+        () => zk.exists("/owned"),
+        (stat) => stat === null,
+      );
+      await visit(context, "sessions");
+      await page.getByRole("searchbox", { name: "Filter" }).fill(address);
+      const endedList = page.getByRole("region", { name: "Recently ended" });
+      await endedList.getByRole("link", { name: formatHex(client.sessionId) }).click();
+      const panel = page.getByRole("complementary");
+      for (const text of [address, "(expired)", "closed by the client", "Last activity"])
+        await panel.getByText(text).first().waitFor();
+    },
+  },
+  {
+    title: "lists the largest subtrees",
+    async run(context) {
+      const { page, zk } = context;
+      await zk.create("/sized");
+      await zk.create("/sized/small", "x");
+      await zk.create("/sized/large", "x".repeat(20_000));
+      await visit(context, "tree/sized");
+      await page.getByRole("button", { name: "Sizes…" }).click();
+      const rows = page.getByRole("table", { name: "Largest subtrees" }).getByRole("row");
+      await rows.nth(3).waitFor();
+      const texts = (await rows.allInnerTexts()).map((text) => text.replace(/\s+/g, " ").trim());
+      equal(texts.slice(1).join("; "), "/sized 3 20 KB; /sized/large 1 20 KB; /sized/small 1 13 bytes");
+    },
+  },
   {
     title: "stays responsive while listing 5,000 sessions",
     async run(context) {

@@ -109,7 +109,7 @@ function formatResultLine(workload: Workload, result: LoadResult): string {
   const columns = [
     Math.round(perSecond).toLocaleString("en"),
     ...[latencies.getQuantileMs(0.5), latencies.getQuantileMs(0.99), latencies.maxMs].map((latencyMs) =>
-      latencyMs.toPrecision(3),
+      latencyMs >= 999.5 ? Math.round(latencyMs).toLocaleString("en") : latencyMs.toPrecision(3),
     ),
     `${Math.round(generatorCpu * 100)}%`,
   ];

@@ -15,7 +15,6 @@ import { getErrorCode, isError } from "../../util/errorInspection.ts";
 import { ZabraError, type Notice, type NoticeCode } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { runPreflightChecks } from "../config/preflightChecks.ts";
-import { checkHealth } from "../health/healthcheckCommand.ts";
 import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { readProblem } from "../scaling/problemReporter.ts";
 import { diagnoseData } from "./dataChecks.ts";
@@ -25,8 +24,7 @@ import {
   getServerQueries,
   type DataLocation,
 } from "./dataLocation.ts";
-import { checkHealthConditions } from "./healthChecks.ts";
-import { checkMembership, checkQuorum } from "./quorumChecks.ts";
+import { checkMembership, checkQuorum, checkRunningServer } from "./quorumChecks.ts";
 import { hasRemedyType } from "./remedy.ts";
 import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
 
@@ -128,7 +126,7 @@ export async function diagnoseConfig(file: string, defines: readonly string[]): 
   if (loadedConfig !== null && !findings.some(({ weight }) => weight === "refused"))
     findings.push(...(await checkQuorum(loadedConfig.config, dataDiagnosis.lockOwner !== null)));
   if (loadedConfig?.config.ensemble === null && dataDiagnosis.lockOwner !== null)
-    findings.push(...checkHealthConditions((await checkHealth(loadedConfig.config)).conditions));
+    findings.push(...(await checkRunningServer(loadedConfig.config)));
   const { dryRun } = dataDiagnosis;
   if (loadedConfig !== null && dryRun !== null && dryRun.error === null)
     findings.push(...checkMembership(loadedConfig.config, dryRun.tree));

@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../core/jvm/strings.ts";
 import { isCorruptionError } from "../../core/storage/errors.ts";
@@ -147,7 +147,7 @@ async function evaluateDryRun(
   findings.push(...warningsToFindings(dryRun, isRunning), ...checkOlderLogs(logs, dryRun));
   if (dryRun.mismatchZxid !== null)
     findings.push(createDigestFinding(dryRun.mismatchZxid, dryRun, isRunning, location));
-  findings.push(...checkZnodeSizes(dryRun, location));
+  findings.push(...checkZnodeSizes(dryRun, location), ...checkSequenceCounters(dryRun));
   if (location.isMember) findings.push(...checkEpochFiles(location));
   return { findings: [...findings, ...clockFindings], state: describeState(dryRun), repair: null, dryRun };
 }
@@ -197,6 +197,27 @@ function checkZnodeSizes({ tree }: DryRunResult, { maxBuffer }: DataLocation): F
       next: { type: "notice", hint: notice.hint, code: null },
     },
   ];
+}
+
+const maxSequence = 2 ** 31 - 1;
+/** The counter value from which the doctor warns, which leaves 7% of the numbers. */
+const highSequence = 2e9;
+const maxReportedCounters = 5;
+
+/** Reports the parents that have used up their sequence numbers, or soon will. */
+function checkSequenceCounters({ tree }: DryRunResult): Finding[] {
+  return tree.findHighSequenceCounters(highSequence, maxReportedCounters).map(({ path, counter }) => ({
+    kind: "sequence",
+    weight: "todo",
+    cause:
+      counter === maxSequence
+        ? `the sequence counter of ${path} has stopped at ${maxSequence}`
+        : `the sequence counter of ${path} is at ${counter}, and stops at ${maxSequence}`,
+    loss:
+      "none, but at the limit, sequential creates under that znode fail with NodeExists or reuse numbers, " +
+      "which breaks locks and queues",
+    next: `if clients create sequential znodes there, stop them, and then delete ${path} and create it again`,
+  }));
 }
 
 /** Reports a missing epoch file. The server recreates it at startup from the latest transaction. */
@@ -292,11 +313,22 @@ function chooseRemedy({ location, error, plan, isRunning }: StartupFailure): Rem
   const { snapshots, logs } = location.dirs;
   const { code, file, advice: hint } = error instanceof ZabraError ? error : {};
   if (code !== "MIXED_FOLDERS") return hint || "see the server's error message";
+  if (isSameDirectory(snapshots, logs))
+    return (
+      `${snapshots} and ${logs} are the same directory, so remove dataLogDir from zoo.cfg, or mount a ` +
+      "separate volume there and move the logs to it"
+    );
   const command =
     file?.startsWith(`${snapshots}/`) === true
       ? `${getMkdirPrefix(logs, location)}mv -n ${quoteShellArg(snapshots)}/log.* ${quoteShellArg(logs)}/`
       : `${getMkdirPrefix(snapshots, location)}mv -n ${quoteShellArg(logs)}/snapshot.* ${quoteShellArg(snapshots)}/`;
   return { type: "shell", command };
+}
+
+/** Detects one volume that is mounted at two paths, and symlinks. */
+function isSameDirectory(...dirs: readonly [string, string]): boolean {
+  const [a, b] = dirs.map((dir) => statSync(dir, { bigint: true, throwIfNoEntry: false }));
+  return a !== undefined && a.dev === b?.dev && a.ino === b.ino;
 }
 
 /** Returns a command prefix that creates the directory if it is missing. */

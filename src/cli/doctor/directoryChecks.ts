@@ -173,10 +173,11 @@ export function checkLayout(
     findings: [
       {
         kind: "folder",
-        weight: "todo",
+        // An election causes a snapshot at the start of the epoch, even if no client has ever connected.
+        weight: BigInt.asUintN(32, latestSnapshotZxid) === 0n ? "note" : "todo",
         cause: `${dirs.snapshots} contains snapshots, but there are no transaction logs in ${dirs.logs}`,
         loss:
-          "none if this is a restored backup; otherwise, the logs are in another directory, and " +
+          "none if this is a restored backup, or if no client has connected since the snapshot; otherwise, the logs are in another directory, and " +
           "starting the server without them would lose their transactions",
         next: {
           type: "mountLogs",

@@ -1,27 +1,82 @@
 import type { HealthCode, HealthReason } from "../../core/metrics/healthChecks.ts";
 import type { Finding } from "./reportFormat.ts";
 
-const noWrites = "none detected, but the clients of this server cannot write";
+type Advice = Pick<Finding, "kind" | "weight" | "loss" | "next">;
 
-/** The health codes that no other check of the doctor explains, and that do not pass on their own. */
-const adviceByCode: Readonly<Partial<Record<HealthCode, Pick<Finding, "kind" | "loss" | "next">>>> = {
+const noWrites = "none detected, but the clients of this server cannot write";
+const runOnHost = "run zabra doctor <zoo.cfg> on that server's host";
+
+function createOutageAdvice(next: string): Advice {
+  return { kind: "server", weight: "todo", loss: noWrites, next };
+}
+
+/** Has every health code, so that the doctor cannot call a server healthy that /readyz does not. */
+const adviceByCode: Readonly<Record<HealthCode, Advice>> = {
+  starting: createOutageAdvice("wait for the server to start"),
+  loading: createOutageAdvice("wait until the data is loaded"),
+  damaged: { kind: "server", weight: "todo", loss: "unknown", next: runOnHost },
+  no_leader: createOutageAdvice(`start the unresponsive voters and check the network, or ${runOnHost}`),
+  synchronising: createOutageAdvice("wait; if this persists, check the server's disk and its network"),
+  no_quorum: createOutageAdvice("check the other voters and the network"),
+  leader_silent: createOutageAdvice("check the leader and the network"),
+  not_committed: {
+    kind: "server",
+    weight: "todo",
+    loss: "none, but writes wait",
+    next: "check the disks of all members",
+  },
+  slow_disk: {
+    kind: "disk",
+    weight: "todo",
+    loss: "none, but writes may wait",
+    next: "check the disk of dataLogDir",
+  },
   memory_short: {
     kind: "memory",
+    weight: "todo",
     loss: "none, because clients receive an error for each rejected write",
     next:
-      "search the server's log for 'memory:', which names the limit. Then delete znodes, stop a client that " +
-      "leaks watches or sessions, or raise that limit and restart the server",
+      "find the largest subtrees with zabra shell du, or a client that leaks watches with the AdminServer " +
+      "command top_clients. Delete those znodes or stop that client. Otherwise, raise the limit that the " +
+      "server's log names after 'memory:', and restart the server",
   },
-  slow_disk: { kind: "disk", loss: "none, but writes may wait", next: "check the disk of dataLogDir" },
-  not_committed: { kind: "server", loss: "none, but writes wait", next: "check the disks of all members" },
-  no_quorum: { kind: "server", loss: noWrites, next: "check the other voters and the network" },
-  leader_silent: { kind: "server", loss: noWrites, next: "check the leader and the network" },
+  read_only: createOutageAdvice("restore the quorum"),
+  clients_not_served: { kind: "server", weight: "note", loss: "none", next: null },
+  certificate_expired: {
+    kind: "certificate",
+    weight: "todo",
+    loss: "none, but new TLS connections fail",
+    next: "put a renewed certificate in the key store, and restart the server unless it reloads that store",
+  },
+  stopping: createOutageAdvice("start the server again once it has exited"),
+  ended: createOutageAdvice("read the last lines of the server's log"),
 };
 
-/** Turns the conditions that a running server reports in /readyz into findings. */
-export function checkHealthConditions(conditions: readonly HealthReason[] = []): Finding[] {
-  return conditions.flatMap(({ code, text }): Finding[] => {
-    const advice = adviceByCode[code];
-    return advice === undefined ? [] : [{ ...advice, weight: "todo", cause: text }];
-  });
+/**
+ * Turns the conditions that a running server reports in /readyz into findings.
+ *
+ * @param explainedCodes The conditions for which the caller has a more specific finding.
+ */
+export function checkHealthConditions(
+  conditions: readonly HealthReason[] = [],
+  explainedCodes: readonly HealthCode[] = [],
+): Finding[] {
+  return conditions
+    .filter(({ code }) => !explainedCodes.includes(code))
+    .map(({ code, text }) => ({
+      // A later release may have more codes.
+      ...(Object.hasOwn(adviceByCode, code) ? adviceByCode[code] : createOutageAdvice(runOnHost)),
+      cause: text,
+    }));
+}
+
+/** Reports a server that is running, but does not answer a health check. */
+export function createUnresponsiveFinding(detail: string): Finding {
+  return {
+    kind: "server",
+    weight: "refused",
+    cause: detail,
+    loss: "none detected, but this server is unavailable to clients",
+    next: "check whether the process is paused, swapping or short of CPU time; restart it if that persists",
+  };
 }

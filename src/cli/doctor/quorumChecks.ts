@@ -15,7 +15,7 @@ import { findCertificateProblem, type CertificateProblem } from "../../server/tl
 import { checkHealth, type LeaderlessState } from "../health/healthcheckCommand.ts";
 import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { checkCertificate } from "./certificateChecks.ts";
-import { checkHealthConditions } from "./healthChecks.ts";
+import { checkHealthConditions, createUnresponsiveFinding } from "./healthChecks.ts";
 import type { Finding } from "./reportFormat.ts";
 
 /** The znode that stores the ensemble's configuration. */
@@ -160,9 +160,26 @@ export async function checkQuorum(config: ServerConfig, isRunning: boolean): Pro
   );
   const findings = [...(certificateFinding === null ? [] : [certificateFinding]), ...rejectionFindings];
   if (!isRunning || findings.some(({ weight }) => weight === "refused")) return findings;
-  const { leaderless, lastLeaseDisconnect, conditions } = await checkHealth(config);
-  findings.push(...checkHealthConditions(conditions), ...checkLeaseDisconnect(lastLeaseDisconnect));
-  return leaderless === undefined ? findings : [...findings, createNoLeaderFinding(leaderless, results)];
+  return [...findings, ...(await checkRunningServer(config, results))];
+}
+
+/** Reports the conditions that a running server lists in /readyz, or that it does not respond. */
+export async function checkRunningServer(
+  config: ServerConfig,
+  peerResults: readonly PeerProbeResult[] = [],
+): Promise<Finding[]> {
+  const { leaderless, lastLeaseDisconnect, conditions, hasTimedOut, message } = await checkHealth(config);
+  if (hasTimedOut === true) return [createUnresponsiveFinding(message)];
+  return [
+    ...checkHealthConditions(
+      conditions,
+      leaderless === undefined ? [] : ["no_leader", "damaged", "read_only"],
+    ),
+    ...checkLeaseDisconnect(lastLeaseDisconnect),
+    ...(leaderless === undefined || config.ensemble === null
+      ? []
+      : [createNoLeaderFinding(leaderless, peerResults)]),
+  ];
 }
 
 /** How long a disconnect caused by a lease is reported. */

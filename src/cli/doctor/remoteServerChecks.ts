@@ -1,15 +1,23 @@
+import { OpCode } from "../../../protocol/opcodes.ts";
+import { formatSizeScanPath } from "../../../protocol/records/sizeScan.ts";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { parseConnectString } from "../../client/connectString.ts";
+import { NoNodeError } from "../../client/errors.ts";
 import { connect } from "../../client/node/nodeClient.ts";
+import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
+import type { HealthReason } from "../../core/metrics/healthChecks.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
+import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { setProgress } from "../terminal/progress.ts";
+import { checkHealthConditions } from "./healthChecks.ts";
+import { queryMemberStatus } from "./memberStatus.ts";
 import { configPath, parseMembers } from "./quorumChecks.ts";
-import type { Diagnosis, Finding } from "./reportFormat.ts";
+import type { Diagnosis, Finding, MemberRow } from "./reportFormat.ts";
 
 /** The result of querying one server. */
 interface QueryResult {
@@ -17,13 +25,15 @@ interface QueryResult {
   readonly error: string | null;
   /** The membership that the server reported. Null if the server is standalone or the query failed. */
   readonly members: QuorumConfig | null;
+  /** False if the server is known to be ZooKeeper or an earlier release. */
+  readonly mayReportHealth: boolean;
 }
 
 /** Timeout for querying one server, in ms. */
 const queryTimeoutMs = 10_000;
 
 /**
- * Queries running servers one at a time to check that each accepts clients and that all agree on the
+ * Queries running servers one at a time to check that each is healthy and that all agree on the
  * membership. Also queries any other members that have a client address in the configuration.
  */
 export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<Diagnosis> {
@@ -42,27 +52,56 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
       );
   }
   const successfulResults = results.filter(({ error }) => error === null);
-  const findings: Finding[] = results.flatMap(({ server, error }) =>
-    error === null
-      ? []
-      : [
-          {
-            kind: "server",
-            weight: "refused",
-            cause: `${server} does not accept clients: ${error}`,
-            loss: "none detected, but this server is unavailable to clients",
-            next:
-              "run zabra doctor <zoo.cfg> on that server's host, and check the most recent entries in " +
-              "the server log",
-          },
-        ],
+  const { tls = false } = buildConnectOptions(connectionArgs);
+  const statuses = await Promise.all(
+    results.map(({ server, mayReportHealth }) => queryMemberStatus(server, tls, mayReportHealth)),
   );
-  findings.push(...checkMembershipAgreement(successfulResults));
+  const rows = statuses.map(({ row }) => row);
+  const findings = [
+    ...results.flatMap((result, i) => checkServer(result, statuses[i].conditions ?? [])),
+    ...checkMembershipAgreement(successfulResults),
+    ...checkVersions(rows),
+  ];
   const memberCount = Math.max(0, ...successfulResults.map(({ members }) => members?.servers.size ?? 0));
   const membersHint =
     memberCount > results.length ? `; specify all ${memberCount} members to compare them` : "";
   const state = `${successfulResults.length} of ${results.length} servers responding${membersHint}`;
-  return { name, findings, state, lockOwner: null, repair: null };
+  return { name, findings, state, lockOwner: null, repair: null, members: rows };
+}
+
+function checkServer({ server, error }: QueryResult, conditions: readonly HealthReason[]): Finding[] {
+  const findings = checkHealthConditions(conditions);
+  if (error === null || conditions.some(({ code }) => code === "clients_not_served"))
+    return findings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` }));
+  return [
+    {
+      kind: "server",
+      weight: "refused",
+      cause: `${server} does not accept clients: ${findings.map(({ cause }) => cause).join("; ") || error}`,
+      loss: "none detected, but this server is unavailable to clients",
+      next:
+        findings[0]?.next ??
+        "run zabra doctor <zoo.cfg> on that server's host, and check the most recent entries in the server log",
+    },
+  ];
+}
+
+/** Reports an unfinished upgrade. The finding is only a note, because mixed ensembles work. */
+function checkVersions(rows: readonly MemberRow[]): Finding[] {
+  const labels = rows.flatMap(({ product, version, role }) =>
+    // The product of a server without `hlth` and without a leader is a guess.
+    product === null || role === "not serving" ? [] : [[product, version ?? []].flat().join(" ")],
+  );
+  if (new Set(labels).size < 2) return [];
+  return [
+    {
+      kind: "member",
+      weight: "note",
+      cause: `the members run different software: ${[...new Set(labels)].join("; ")}`,
+      loss: "none, but some guarantees hold only when all members run the current release of Zabra",
+      next: "finish the upgrade one member at a time, with the leader last",
+    },
+  ];
 }
 
 function parseServerList(connectString: string): string[] {
@@ -105,14 +144,27 @@ async function queryServer(
     const zk = await connect(server, { ...effectiveOptions, sessionTimeoutMs, readOnly: true });
     try {
       const { data } = await zk.get(configPath, { signal: AbortSignal.timeout(queryTimeoutMs) });
-      return { server, error: null, members: parseMembers(data) };
+      return { server, error: null, members: parseMembers(data), mayReportHealth: await hasSizeScan(zk) };
     } finally {
       await zk.close();
     }
   } catch (error) {
     const hint = isSpecified ? "" : " (no credentials were sent; to send them, add this server to --server)";
-    return { server, error: getErrorMessage(error) + hint, members: null };
+    return { server, error: getErrorMessage(error) + hint, members: null, mayReportHealth: true };
   }
+}
+
+/** Detects a release that has `hlth`, without a request that other servers would log as malformed. */
+function hasSizeScan(zk: ZooKeeper): Promise<boolean> {
+  const path = formatSizeScanPath({ root: "/", cursor: 2 ** 31 - 1 });
+  const call = getSession(zk).request(OpCode.getData, "/", { path, watch: false });
+  const timer = setTimeout(() => call.fail(new Error("timed out")), queryTimeoutMs);
+  return call.reply
+    .then(
+      () => true,
+      (error: unknown) => !(error instanceof NoNodeError),
+    )
+    .finally(() => clearTimeout(timer));
 }
 
 /**

@@ -22,6 +22,7 @@ export type FindingKind =
   | "owner"
   | "port"
   | "running"
+  | "sequence"
   | "server"
   | "torn-log"
   | "volume";
@@ -46,6 +47,15 @@ export interface Finding<Next = Remedy> {
   readonly next: Next | null;
 }
 
+/** A row of the member table. A field is null if the server did not report it. */
+export interface MemberRow {
+  readonly address: string;
+  readonly id: number | null;
+  readonly role: string | null;
+  readonly product: string | null;
+  readonly version: string | null;
+}
+
 /** The result of examining one server or ensemble. */
 export interface Diagnosis<Next = Remedy> {
   /** The directory, file or addresses that were examined. */
@@ -60,6 +70,8 @@ export interface Diagnosis<Next = Remedy> {
   readonly lockOwner: string | null;
   /** The repair plan, or null if there is nothing to repair or no safe repair exists. */
   readonly repair: RepairPlan | null;
+  /** Present if the servers were examined remotely. */
+  readonly members?: readonly MemberRow[];
 }
 
 /** Words a finding's remedy for a server that runs directly on a host. */
@@ -104,6 +116,7 @@ function sortBySeverity(findings: readonly Finding<string>[]): Finding<string>[]
 /** Formats the verdict, followed by each finding with its cause, data loss and next step. */
 export function formatDiagnosis(diagnosis: Diagnosis<string>): string {
   const lines = [formatVerdict(diagnosis)];
+  if (diagnosis.members !== undefined) lines.push("", ...formatMemberTable(diagnosis.members));
   for (const { weight, cause, loss, next } of sortBySeverity(diagnosis.findings)) {
     lines.push("", `${weight === "note" ? "note: " : ""}${cause}`, `  data loss: ${loss}`);
     if (next !== null) lines.push(`  next step: ${next}`);
@@ -111,9 +124,25 @@ export function formatDiagnosis(diagnosis: Diagnosis<string>): string {
   return lines.map((line) => `${escapeInvisible(line)}\n`).join("");
 }
 
+function formatMemberTable(members: readonly MemberRow[]): string[] {
+  const rows = [
+    ["SERVER", "ID", "ROLE", "PRODUCT", "VERSION"],
+    ...members.map(({ address, id, role, product, version }) =>
+      [address, id, role, product, version].map((value) => String(value ?? "-")),
+    ),
+  ];
+  const widths = rows[0].map((_, column) => Math.max(...rows.map((row) => row[column].length)));
+  return rows.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(widths[column]))
+      .join("  ")
+      .trimEnd(),
+  );
+}
+
 /** Formats the diagnosis as a single line of JSON. */
 export function formatDiagnosisJson(diagnosis: Diagnosis<string>): string {
-  const { name, findings, state, lockOwner, repair } = diagnosis;
+  const { name, findings, state, lockOwner, repair, members } = diagnosis;
   return `${JSON.stringify({
     name,
     healthy: !needsAction(diagnosis),
@@ -122,6 +151,7 @@ export function formatDiagnosisJson(diagnosis: Diagnosis<string>): string {
     inUse: lockOwner !== null,
     findings: sortBySeverity(findings),
     repair: repair && { steps: repair.steps, lastZxid: formatHex(repair.result.lastZxid) },
+    members,
   })}\n`;
 }
 

@@ -17,7 +17,12 @@ import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { ResponseTimeoutError, sendFourLetterCommand } from "../fourLetterClient.ts";
 import type { Command } from "../parsedCommand.ts";
 import { inferPossibleDataLoss } from "./olderServers.ts";
-import { connectAsClient, formatListenAddress, getClientAddress } from "./statusCommand.ts";
+import {
+  connectAsClient,
+  formatListenAddress,
+  getClientAddress,
+  responseLimits as statusLimits,
+} from "./statusCommand.ts";
 
 type HealthcheckCommand = Extract<Command, { kind: "healthcheck" }>;
 
@@ -37,6 +42,8 @@ interface HealthResult {
   readonly lastLeaseDisconnect?: LeaseDisconnect | undefined;
   /** The conditions that the AdminServer reported. */
   readonly conditions?: readonly HealthReason[];
+  /** Set if the server accepted the connection, but did not respond in time. */
+  readonly hasTimedOut?: boolean;
 }
 
 /** Why a running server has no leader. */
@@ -84,10 +91,30 @@ export async function runHealthcheck(
   }
 }
 
-/** Checks whether the server with this configuration is ready. */
-export function checkHealth(config: ServerConfig): Promise<HealthResult> {
-  const emptyArgs = { positional: [], defines: [] };
-  return probeServer({ kind: "healthcheck", ...emptyArgs, host: null, port: null, live: false }, config);
+/**
+ * Checks whether the server with this configuration is ready. If the AdminServer does not report the
+ * conditions, queries the client port for them.
+ */
+export async function checkHealth(config: ServerConfig): Promise<HealthResult> {
+  const command = {
+    kind: "healthcheck",
+    positional: [],
+    defines: [],
+    host: null,
+    port: null,
+    live: false,
+  } as const;
+  const result = await probeServer(command, config);
+  const address = getClientAddress(config);
+  if (result.conditions !== undefined || address === null || address.port === 0) return result;
+  const socket = await connectAsClient(config, address).catch(() => null);
+  if (socket === null) return result;
+  const { bytes, error } = await sendFourLetterCommand(socket, "hlth", statusLimits);
+  const source = formatListenAddress(address);
+  if (error instanceof ResponseTimeoutError)
+    return { isHealthy: false, hasTimedOut: true, message: `no response from ${source}: ${error.message}` };
+  const response = parseHealthResponse(bytes.toString());
+  return response === null ? result : evaluateHealth(source, response, config);
 }
 
 async function probeServer(command: HealthcheckCommand, config: ServerConfig): Promise<HealthResult> {
@@ -194,6 +221,11 @@ function evaluateHealthResponse(
         `the response from ${url} is not from Zabra (HTTP status ${status}); another process is using ` +
         "that port",
     };
+  return evaluateHealth(url, response, config);
+}
+
+/** @param url The URL or the address that the response came from. */
+function evaluateHealth(url: string, response: HealthResponse, config: ServerConfig): HealthResult {
   const { serverId, clientPort, secureClientPort, reasons } = response;
   const { clientAddress, secureClientAddress } = config.network;
   const expectedId = Number(config.ensemble?.sid ?? 0n);
@@ -219,7 +251,7 @@ function evaluateHealthResponse(
     message: [isHealthy ? state : `not ${state}`, ...reasons].join("\n"),
     leaderless: getLeaderlessState(response),
     lastLeaseDisconnect: response.lastLeaseDisconnect,
-    conditions: response.codes.map((code, index) => ({ code, text: reasons[index] })),
+    conditions: response.conditions,
   };
 }
 
@@ -260,6 +292,10 @@ interface HealthResponse {
   readonly isReadOnly: boolean;
   readonly reasons: readonly string[];
   readonly codes: readonly HealthCode[];
+  readonly conditions: readonly HealthReason[];
+  readonly role: string;
+  /** The version of Zabra, which only `hlth` reports. */
+  readonly version: string | null;
   readonly possibleDataLoss: boolean | null;
   readonly lastLeaseDisconnect: LeaseDisconnect | undefined;
   readonly serverId: number;
@@ -267,8 +303,8 @@ interface HealthResponse {
   readonly secureClientPort: number;
 }
 
-/** Parses a /readyz or /livez response. Returns null if the body is anything else. */
-function parseHealthResponse(body: string): HealthResponse | null {
+/** Parses the response of /readyz, /livez or `hlth`. Returns null if the body is anything else. */
+export function parseHealthResponse(body: string): HealthResponse | null {
   let value: unknown;
   try {
     value = JSON.parse(body);
@@ -285,12 +321,16 @@ function parseHealthResponse(body: string): HealthResponse | null {
     (name) => Number(fields.get(name) ?? NaN),
   );
   if (typeof isHealthy !== "boolean" || !Array.isArray(reasons) || Number.isNaN(serverId)) return null;
+  const knownCodes: HealthCode[] = Array.isArray(codes) ? codes : [];
   const isReadOnly = fields.has("ready") && fields.get("role") === "read-only";
   return {
     isHealthy,
     isReadOnly,
     reasons: reasons.map(String),
-    codes: Array.isArray(codes) ? codes : [],
+    codes: knownCodes,
+    conditions: knownCodes.map((code, index) => ({ code, text: String(reasons[index]) })),
+    role: String(fields.get("role")),
+    version: fields.has("version") ? String(fields.get("version")) : null,
     possibleDataLoss: typeof possibleDataLoss === "boolean" ? possibleDataLoss : null,
     lastLeaseDisconnect: parseLeaseDisconnect(fields.get("lastLeaseDisconnect")),
     serverId,

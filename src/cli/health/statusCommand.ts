@@ -15,7 +15,7 @@ import type { Command } from "../parsedCommand.ts";
 const responseTimeoutMs = 5000;
 /** Error message for a server that accepts the connection but does not respond. */
 const timeoutMessage = `timed out after ${responseTimeoutMs / 1000} s; the server is hung or overloaded`;
-const responseLimits = { timeoutMs: responseTimeoutMs, timeoutMessage, maxBytes: 64 * 1024 };
+export const responseLimits = { timeoutMs: responseTimeoutMs, timeoutMessage, maxBytes: 64 * 1024 };
 
 /**
  * Implements `zabra status`: queries the configured server for its role and prints it, for example `Mode:

@@ -69,7 +69,7 @@ export class FeedHub {
     this.#accessGuard = accessGuard;
     this.#recorder = getRecorder(context);
     this.#txnHistory = new TxnHistory(context, this.#recorder);
-    this.#timelines = new SessionTimelines(() => context.stateMachines.core);
+    this.#timelines = new SessionTimelines(() => context.stateMachines.core, context.sessionHistory);
   }
 
   /** Registers a console connection, which receives no events until it completes the handshake. */
@@ -79,7 +79,9 @@ export class FeedHub {
       timelines: this.#timelines,
       recorder: this.#recorder,
       txnHistory: this.#txnHistory,
-      isAuthExempt: isAuthExempt(this.#context, upgradeRequest.request),
+      isAuthExempt:
+        isAuthExempt(this.#context, upgradeRequest.request) ||
+        this.#accessGuard.acceptsAnyCredentials(upgradeRequest.request),
       verifyCredentials: (credentials) => this.#verifyCredentials(credentials, upgradeRequest),
       onHandshake: () => {
         this.#startPublishing();
@@ -365,6 +367,7 @@ export class FeedConnection {
     return executeQuery(query, {
       core,
       timelines,
+      history: context.sessionHistory,
       searchCache: this.#searchCache,
       ownSessionId: this.#sessionId,
       canSeeSessions: this.#authState !== "needed",
@@ -436,6 +439,7 @@ export class FeedConnection {
     parts,
     session,
     via: viaServerId,
+    cause,
     bytes,
     steps,
   }: DisplayedTxn): TxnEvent {
@@ -451,6 +455,7 @@ export class FeedConnection {
       ...(isMulti ? { parts: parts.map((part) => ({ type: part.type, ...toPathField(part) })) } : {}),
       session: formatHex(session),
       ...(viaServerId === null ? {} : { via: viaServerId }),
+      ...(cause === null ? {} : { cause }),
       bytes,
       // An observer takes no part in the commit, so its step timings are meaningless.
       steps: this.#deps.context.stateMachines.peer?.isParticipant === false ? [] : steps,

@@ -219,7 +219,13 @@ export class FeedRecorder implements FlushListener {
       const { peer } = stateMachines;
       return peer === null || peer.leader !== null ? this.#serverId : Number(peer.currentVote.leader);
     };
-    this.#tracer = new TxnTracer(() => stateMachines.core, this.#serverId, getLeaderId, clock);
+    this.#tracer = new TxnTracer(
+      () => stateMachines.core,
+      this.#serverId,
+      getLeaderId,
+      clock,
+      context.sessionHistory,
+    );
     hooks.txns = this.#tracer;
     flusher.listener = this;
     this.#pollElectionState();

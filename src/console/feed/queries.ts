@@ -5,6 +5,14 @@ import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { redactValue } from "../../server/admin/responseRedaction.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { findSettingSpec } from "../../server/config/settingsTable.ts";
+import {
+  describeConnection,
+  describeEndCause,
+  formatOrigin,
+  getLastActivityAt,
+  type EndedSession,
+  type SessionHistory,
+} from "../../server/runtime/sessionHistory.ts";
 import type {
   ConfigurationResponse,
   ConsoleMessage,
@@ -17,7 +25,7 @@ import type {
   WatchersQuery,
 } from "../messages/feed.ts";
 import type { PathAcls } from "./pathAcls.ts";
-import { getLastActivityMs, type SessionTimelines } from "./sessionTimelines.ts";
+import type { SessionTimelines } from "./sessionTimelines.ts";
 import { getSessionLearnerId } from "./txnTracer.ts";
 
 /** Maximum length of a string in a message. Znode paths can be long. */
@@ -85,6 +93,7 @@ function parseQuery(
       count,
       filter,
       isHere: getField("isHere") === true,
+      ...(getField("isEnded") === true ? { isEnded: true } : {}),
     };
   }
   const [id, path] = [getString("id"), getString("path")];
@@ -117,6 +126,7 @@ interface SessionSearchResult {
 export interface QueryContext {
   readonly core: ZooKeeperServer;
   readonly timelines: SessionTimelines;
+  readonly history: SessionHistory;
   /** The console's most recent session search. */
   readonly searchCache: { last: SessionSearchResult | null };
   /** The ID of the console's own session. */
@@ -142,7 +152,10 @@ export function executeQuery(
   const { ask: requestId } = query;
   switch (query.what) {
     case "sessions":
-      return { answer: requestId, ...listSessions(query, context) };
+      return {
+        answer: requestId,
+        ...(query.isEnded === true ? listEndedSessions : listSessions)(query, context),
+      };
     case "session": {
       const id = parseHex(query.id);
       const result = id === null ? null : getSessionDetails(id, context);
@@ -180,6 +193,46 @@ function listSessions(
     matching: result.matchCount,
     total: result.total,
     sessions: sessions.map((id) => toSessionRow(id, context)),
+  };
+}
+
+function listEndedSessions(
+  { from: offset, count, filter }: SessionsQuery,
+  { core, history }: QueryContext,
+): ReturnType<typeof listSessions> {
+  // A session that the leader has expired stays open until its closeSession commits.
+  const sessions = history.list().filter(({ id }) => !core.timeouts.has(id));
+  const matches = sessions.filter(
+    ({ id, connection }) =>
+      filter === "" ||
+      formatHex(id).includes(filter) ||
+      (connection !== null && formatOrigin(connection.origin).includes(filter)),
+  );
+  return {
+    matching: matches.length,
+    total: sessions.length,
+    sessions: matches.slice(offset, offset + Math.min(count, maxRowsPerResponse)).map(toEndedRow),
+  };
+}
+
+function toEndedRow(session: EndedSession): SessionRow {
+  const { id, at, outcome, memberId, connection } = session;
+  return {
+    id: formatHex(id),
+    state: "ended",
+    ...(connection === null
+      ? {}
+      : { address: formatOrigin(connection.origin), heardAt: connection.lastActivityAt }),
+    timeoutMs: connection?.timeoutMs ?? 0,
+    ephemerals: 0,
+    isOwn: false,
+    end: {
+      at,
+      outcome,
+      cause: describeEndCause(session),
+      ...(memberId === null ? {} : { member: memberId }),
+      ...(connection === null ? {} : { connection: describeConnection(connection) }),
+    },
   };
 }
 
@@ -231,7 +284,7 @@ function toSessionRow(id: bigint, { core, ownSessionId, timelines }: QueryContex
     address: formatClientAddress(connection) ?? "",
     timeoutMs,
     connectedAt: establishedMs,
-    heardAt: clock.wallMs - Math.max(0, clock.monotonicMs - getLastActivityMs(connection, clock)),
+    heardAt: getLastActivityAt(connection, clock),
     received: stats.packetsReceived,
     sent: stats.packetsSent,
     outstanding,
@@ -252,11 +305,12 @@ function getSessionDetails(
   readonly notedSince: number;
   readonly ephemeralPaths: string[];
 } | null {
-  const { core, timelines, canRead, canSeePath } = context;
+  const { core, timelines, history, canRead, canSeePath } = context;
   const timeline = timelines.get(id);
   const isOpen = isSessionOpen(id, core);
-  if (!isOpen && timeline === null) return null;
-  const row = toSessionRow(id, context);
+  const endedSession = isOpen ? undefined : history.find(id);
+  if (!isOpen && timeline === null && endedSession === undefined) return null;
+  const row = endedSession === undefined ? toSessionRow(id, context) : toEndedRow(endedSession);
   const { connectedAt } = row;
   const { entries = [], address = null } = timeline ?? {};
   // If the session connected before recording started, synthesize its `connected` event.
@@ -277,7 +331,7 @@ function getSessionDetails(
     return path === undefined || !hiddenPaths.has(path) ? sessionEvent : eventWithoutPath;
   });
   return {
-    session: isOpen ? row : { ...row, state: "ended", ...(address === null ? {} : { address }) },
+    session: isOpen ? row : { ...(address === null ? {} : { address }), ...row, state: "ended" },
     timeline: [...startEvents, ...visibleEvents],
     notedSince: timelines.startedAt ?? core.clock.wallMs,
     ephemeralPaths: core.tree.getEphemeralBatch(id, maxEphemeralPaths).filter(canRead),

@@ -1,6 +1,6 @@
 import { PeerState } from "../../../protocol/records/election.ts";
 import { formatHex, getEpoch } from "../../../protocol/zxidAndHex.ts";
-import { isReady, maxUnresponsiveTicks } from "../../core/metrics/healthChecks.ts";
+import { isReady, maxUnresponsiveTicks, type LookingConnectivity } from "../../core/metrics/healthChecks.ts";
 import type { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
@@ -24,11 +24,7 @@ export function getElectionStatus(context: AdminContext): ElectionStatus | null 
   const ownSid = context.config.ensemble?.sid;
   const unresponsiveVoters = Array.from(config.votingMembers).flatMap((sid) => {
     if (sid === ownSid) return [];
-    const durationMs = getUnresponsiveMs(
-      context,
-      sid,
-      connectivity.unresponsiveSids.includes(sid) ? connectivity.durationMs : 0,
-    );
+    const durationMs = getUnresponsiveMs(context, sid, connectivity);
     return durationMs === null ? [] : [{ sid, id: Number(sid), forMs: Math.round(durationMs) }];
   });
   const reachableSids = new Set(config.votingMembers);
@@ -55,15 +51,13 @@ export function getElectionStatus(context: AdminContext): ElectionStatus | null 
 /**
  * Returns how long a voter has been unresponsive, or null if it is responding. A voter in the LOOKING state
  * resends its vote, backing off to once every `maxNotificationIntervalMs`.
- *
- * @param voteWaitMs How long this server has been in leader election without receiving a vote from that
- * voter.
  */
 function getUnresponsiveMs(
   { electionHistory, config }: AdminContext,
   sid: bigint,
-  voteWaitMs: number,
+  { durationMs, unresponsiveSids }: LookingConnectivity,
 ): number | null {
+  const voteWaitMs = unresponsiveSids.includes(sid) ? durationMs : 0;
   const disconnectedMs = electionHistory.getMsSinceLoss(sid);
   if (disconnectedMs !== null && disconnectedMs > gracePeriodMs) return disconnectedMs;
   const idleMs = electionHistory.getMsSinceLastVote(sid);
@@ -79,7 +73,9 @@ function getUnresponsiveMs(
     );
   }
   const resendIntervalMs = config.ensemble?.maxNotificationIntervalMs ?? Infinity;
-  return idleMs > 2 * resendIntervalMs + gracePeriodMs && idleMs !== Infinity ? idleMs : null;
+  // Voters send no votes while they have a leader, so only the time since this election began counts.
+  const missedVotesMs = Math.min(idleMs, durationMs);
+  return missedVotesMs > 2 * resendIntervalMs + gracePeriodMs ? missedVotesMs : null;
 }
 
 /** Returns the status of another member as seen during leader election. */

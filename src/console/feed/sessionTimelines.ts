@@ -1,9 +1,9 @@
 import type { ACL } from "../../../protocol/records/client.ts";
-import type { Clock } from "../../core/clock.ts";
 import type { ClientConnection } from "../../core/requests/clients/clientConnection.ts";
 import type { SessionListener } from "../../core/requests/telemetry/hooks.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { wallMs } from "../../node/realTime.ts";
+import { getLastActivityAt, type SessionHistory } from "../../server/runtime/sessionHistory.ts";
 import type { SessionEvent } from "../messages/feed.ts";
 import { PathAclReader, type PathAcls } from "./pathAcls.ts";
 
@@ -33,11 +33,13 @@ export class SessionTimelines implements SessionListener {
   #startedAt: number | null = null;
   readonly #getCore: () => ZooKeeperServer | null;
   readonly #aclReader: PathAclReader;
+  readonly #history: SessionHistory;
 
   /**
    * @param getCore Returns the active `ZooKeeperServer`, or null while the server is not serving requests.
    */
-  constructor(getCore: () => ZooKeeperServer | null) {
+  constructor(getCore: () => ZooKeeperServer | null, history: SessionHistory) {
+    this.#history = history;
     this.#getCore = getCore;
     this.#aclReader = new PathAclReader(getCore);
   }
@@ -79,10 +81,10 @@ export class SessionTimelines implements SessionListener {
   }
 
   onClose(sessionId: bigint): void {
-    if (this.#timelines.get(sessionId)?.entries.at(-1)?.sessionEvent.event !== "expired") {
+    if (this.#history.find(sessionId)?.outcome !== "expired") {
       const connection = this.#getCore()?.sessions.get(sessionId)?.connection ?? null;
       this.#addEvent(sessionId, { at: wallMs(), event: "closed" }, connection);
-    }
+    } else if (this.#getCore()?.leaderWrites === null) this.onExpire(sessionId);
     const timeline = this.#timelines.get(sessionId);
     if (timeline !== undefined) timeline.hasEnded = true;
   }
@@ -114,8 +116,7 @@ export class SessionTimelines implements SessionListener {
     for (const [sessionId, timeline] of this.#timelines) {
       const connection = sessions.get(sessionId)?.connection ?? null;
       if (connection === null) continue;
-      const isIdle =
-        clock.monotonicMs - getLastActivityMs(connection, clock) > connection.sessionTimeoutMs / 2;
+      const isIdle = clock.wallMs - getLastActivityAt(connection, clock) > connection.sessionTimeoutMs / 2;
       if (isIdle === timeline.isIdle) continue;
       timeline.isIdle = isIdle;
       this.#addEvent(sessionId, { at: wallMs(), event: isIdle ? "silent" : "heard" }, connection);
@@ -143,9 +144,4 @@ export class SessionTimelines implements SessionListener {
     timeline.entries.push({ sessionEvent, acls });
     if (timeline.entries.length > maxTimelineEntries) timeline.entries.shift();
   }
-}
-
-/** Returns the monotonic time at which a client connected or last got a response, whichever is later. */
-export function getLastActivityMs({ stats, establishedMs }: ClientConnection, clock: Clock): number {
-  return Math.max(stats.lastResponseTimeMs, clock.monotonicMs - (clock.wallMs - establishedMs));
 }

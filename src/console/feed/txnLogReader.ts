@@ -7,10 +7,10 @@ import { endOfRecordMarker, logHeaderBytes, recordHeaderBytes } from "../../core
 import { delay } from "../../node/realTime.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
-import type { TransactionsQuery, TxnType } from "../messages/feed.ts";
+import type { TransactionsQuery, TxnCause, TxnType } from "../messages/feed.ts";
 import type { FeedRecorder } from "./historyRecorder.ts";
 import { maxPathLength } from "./pathAcls.ts";
-import { getTxnType, maxMultiOps, type TracedTxn } from "./txnTracer.ts";
+import { getTxnCause, getTxnType, maxMultiOps, type TracedTxn } from "./txnTracer.ts";
 
 /**
  * Sizes of file reads. After a large record, the small size is used, to avoid reading payload bytes that
@@ -34,6 +34,8 @@ interface RecordHeader {
   readonly at: number;
   readonly session: bigint;
   readonly type: TxnType;
+  /** Null if a client sent the request. */
+  readonly cause: TxnCause | null;
 }
 
 /**
@@ -141,13 +143,16 @@ class LogScanner {
   #parseHeader(offset: number): RecordHeader {
     const buffer = this.#buffer;
     const position = offset - this.#bufferStart + recordHeaderBytes;
+    const opCode = buffer.readInt32BE(position + 28);
     return {
       offset,
       bytes: buffer.readInt32BE(position - 4),
       session: buffer.readBigInt64BE(position),
       zxid: buffer.readBigInt64BE(position + 12),
       at: buffer.readInt32BE(position + 20) * 2 ** 32 + buffer.readUInt32BE(position + 24),
-      type: getTxnType(buffer.readInt32BE(position + 28)),
+      type: getTxnType(opCode),
+      // A leader expires a session with cxid 0.
+      cause: getTxnCause(opCode, () => buffer.readInt32BE(position + 8) === 0),
     };
   }
 

@@ -4,8 +4,9 @@ import type { CommittedTxn, TxnListener } from "../../core/requests/telemetry/ho
 import type { TxnOp } from "../../core/requests/writes/txnOp.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { monotonicMs, wallMs } from "../../node/realTime.ts";
+import { getLearnerId, type SessionHistory } from "../../server/runtime/sessionHistory.ts";
 import type { ServerClock } from "../../server/runtime/time/clock.ts";
-import type { Quantiles, TxnStep, TxnType } from "../messages/feed.ts";
+import type { Quantiles, TxnCause, TxnStep, TxnType } from "../messages/feed.ts";
 import { DurationReservoir } from "./metricsSampler.ts";
 import { PathAclReader, type PathAcls } from "./pathAcls.ts";
 
@@ -44,6 +45,8 @@ export interface TracedTxn {
   session: bigint;
   /** The member whose client sent the request. Null if this server cannot determine it. */
   via: number | null;
+  /** Null if a client sent the request. */
+  cause: TxnCause | null;
   isCommitted: boolean;
   /** Whether the transaction was already reported as slow, before its commit. */
   isReported: boolean;
@@ -78,8 +81,13 @@ export function getTxnType(opCode: number): TxnType {
  * unknown.
  */
 export function getSessionLearnerId(sessionId: bigint, { sessions }: ZooKeeperServer): number | null {
-  const owner = sessions.get(sessionId)?.owner ?? null;
-  return owner !== null && "sid" in owner && typeof owner.sid === "bigint" ? Number(owner.sid) : null;
+  return getLearnerId(sessions.get(sessionId)?.owner ?? null);
+}
+
+/** Returns why the leader started a transaction itself, or null if a client requested it. */
+export function getTxnCause(opCode: number, isExpiry: () => boolean): TxnCause | null {
+  if (opCode === OpCode.deleteContainer) return "cleanup";
+  return opCode === OpCode.closeSession && isExpiry() ? "expiry" : null;
 }
 
 /**
@@ -92,6 +100,7 @@ export class TxnTracer implements TxnListener {
   readonly #getLeaderId: () => number;
   readonly #aclReader: PathAclReader;
   readonly #clock: TracerClock;
+  readonly #sessionHistory: Pick<SessionHistory, "isExpiry">;
   readonly #ownSid: bigint;
   /** Keyed by zxid, oldest first. */
   readonly #tracesByZxid = new Map<bigint, TracedTxn>();
@@ -129,7 +138,9 @@ export class TxnTracer implements TxnListener {
     serverId: number,
     getLeaderId: () => number,
     clock: TracerClock,
+    sessionHistory: Pick<SessionHistory, "isExpiry">,
   ) {
+    this.#sessionHistory = sessionHistory;
     this.#clock = clock;
     this.#ownSid = BigInt(serverId);
     this.#getCore = getCore;
@@ -171,6 +182,7 @@ export class TxnTracer implements TxnListener {
       type: "unknown",
       session: 0n,
       via: null,
+      cause: null,
       isCommitted: false,
       isReported: false,
     });
@@ -211,7 +223,7 @@ export class TxnTracer implements TxnListener {
     if (this.#uncommittedCount > 0) this.#recordCommit(txn);
   }
 
-  #recordCommit({ zxid, clientId, op, connection, receivedMs }: CommittedTxn): void {
+  #recordCommit({ zxid, clientId, cxid, op, connection, receivedMs }: CommittedTxn): void {
     const txn = this.#tracesByZxid.get(zxid);
     if (txn !== undefined && !txn.isCommitted) {
       const afterMs = getElapsedMs(txn.startMs);
@@ -219,7 +231,8 @@ export class TxnTracer implements TxnListener {
       txn.isCommitted = true;
       this.#uncommittedCount--;
       txn.session = clientId;
-      txn.via = connection === null ? this.#getLearnerId(clientId) : this.#serverId;
+      txn.cause = getTxnCause(op.type, () => this.#sessionHistory.isExpiry(clientId, cxid));
+      if (txn.cause === null) txn.via = connection === null ? this.#getLearnerId(clientId) : this.#serverId;
       txn.type = getTxnType(op.type);
       txn.parts = this.#toTracedOps(op);
       this.#tracedCommitCount++;

@@ -50,6 +50,11 @@ export interface TxnEvent {
   readonly session: string;
   /** The member whose client sent the request. Only known to that member and to the leader. */
   readonly via?: number;
+  /**
+   * Present if no client sent a request, because the leader expired a session (`expiry`) or deleted an empty
+   * container or TTL node (`cleanup`).
+   */
+  readonly cause?: TxnCause;
   /** Size of the transaction. */
   readonly bytes: number;
   /** Empty on an observer, which learns about a transaction only after the commit. */
@@ -65,6 +70,8 @@ export interface TxnEvent {
    */
   readonly below?: string;
 }
+
+export type TxnCause = "expiry" | "cleanup";
 
 /**
  * Transaction types as in ZooKeeper's transaction log. `error` is a rejected write, which also has a zxid.
@@ -202,6 +209,8 @@ export interface SessionsQuery {
   readonly filter: string;
   /** Whether to include only sessions connected to this server. */
   readonly isHere?: boolean;
+  /** Whether to list the ended sessions instead, the most recent first. Earlier releases ignore this. */
+  readonly isEnded?: boolean;
 }
 
 /** Requests one session and its timeline. Also works for sessions that recently ended on this server. */
@@ -325,6 +334,20 @@ export interface SessionRow {
   readonly watches?: number;
   /** Whether this is the console's own session. */
   readonly isOwn: boolean;
+  /** Present if this server has a record of the session's end. */
+  readonly end?: SessionEnd;
+}
+
+export interface SessionEnd {
+  readonly at: number;
+  /** `unknown` means that the session ended while this server was not serving. */
+  readonly outcome: "expired" | "closed" | "unknown";
+  /** A human-readable explanation. */
+  readonly cause: string;
+  /** The ID of the session's last member, if this server knows it. */
+  readonly member?: number;
+  /** The state of the session's last connection to this server, such as `open`. */
+  readonly connection?: string;
 }
 
 /** An event in a session's timeline. */
@@ -389,7 +412,7 @@ export interface AccessEvent {
   /**
    * Authentication state for access to sessions, transactions and configuration. `needed`: admin credentials
    * are required. `given`: credentials were accepted. `free`: none are required, because the server listens
-   * only on loopback.
+   * only on loopback, or would accept any credentials from this caller.
    */
   readonly login: "free" | "given" | "needed";
   /** The reason that the last credentials were rejected. */

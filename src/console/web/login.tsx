@@ -74,7 +74,8 @@ function AdminLoginForm(): JSX.Element {
       <h2>Administrator login</h2>
       <p>
         {server.value?.guest === undefined
-          ? "This server is reachable from other machines, so this view requires AdminServer credentials."
+          ? "This view requires AdminServer credentials. Log in as the superuser that " +
+            "DigestAuthenticationProvider.superDigest defines, or as a user to whom the ACL of / grants all permissions."
           : "This view requires the observer's superuser credentials, which are stored in the “login” " +
             "file in its data directory."}
       </p>

@@ -40,6 +40,7 @@ export class ConnectionStats {
   lastCxid = 0;
   lastZxid = 0n;
   lastResponseTimeMs = 0;
+  #lastResponseBeforeResetMs = 0;
   lastLatencyMs = 0;
   /**
    * Minimum latency, which stays 0 until the first `crst`. As in ZooKeeper, it is initialized to 0, and only
@@ -69,6 +70,11 @@ export class ConnectionStats {
     this.#totalLatencyMs += latencyMs;
   }
 
+  /** Like `lastResponseTimeMs`, but survives a reset. */
+  get lastActivityMs(): number {
+    return Math.max(this.lastResponseTimeMs, this.#lastResponseBeforeResetMs);
+  }
+
   get minLatencyMs(): number {
     return this.#minLatencyMs === Number.MAX_SAFE_INTEGER ? 0 : this.#minLatencyMs;
   }
@@ -85,6 +91,7 @@ export class ConnectionStats {
     this.lastOp = "NA";
     this.lastCxid = -1;
     this.lastZxid = -1n;
+    this.#lastResponseBeforeResetMs = this.lastActivityMs;
     this.lastResponseTimeMs = 0;
     this.lastLatencyMs = 0;
     this.#minLatencyMs = Number.MAX_SAFE_INTEGER;

@@ -2,7 +2,11 @@ import { JuteReader } from "../../../protocol/jute/reader.ts";
 import type { GssResult } from "../auth/sasl/gssapi.ts";
 import type { Clock } from "../clock.ts";
 import type { SnapshotSource } from "../storage/types.ts";
-import type { ClientConnection, ConnectionOrigin } from "./clients/clientConnection.ts";
+import {
+  DisconnectReason,
+  type ClientConnection,
+  type ConnectionOrigin,
+} from "./clients/clientConnection.ts";
 import { CoreContext } from "./coreContext.ts";
 import type { Effects } from "./effects.ts";
 import type { MemoryState } from "./limits/lowMemory.ts";
@@ -306,7 +310,7 @@ export class ZooKeeperServer extends CoreContext {
   endRole(): void {
     this.stopped = true;
     for (const connection of Array.from(this.connections))
-      this.connections.close(connection, "the role is over");
+      this.connections.close(connection, DisconnectReason.roleEnded);
   }
 
   /**

@@ -103,6 +103,12 @@ export class AccessGuard {
     return "status" in result ? result : null;
   }
 
+  /** Returns whether made-up credentials would pass `verifyCredentials`, as with an open ACL on `/`. */
+  acceptsAnyCredentials(request: IncomingMessage): boolean {
+    const caller = identifyCaller(request, this.#context.config.auth.useXForwardedFor);
+    return !("status" in this.#evaluateCredentials({ scheme: "ip", data: null }, [], caller, null));
+  }
+
   async #authenticate(
     exchange: AuthRequest,
     caller: Caller,

@@ -9,6 +9,7 @@ import {
 } from "../../core/metrics/healthChecks.ts";
 import { getRoleName } from "../../core/metrics/serverView.ts";
 import { wallMs } from "../../node/realTime.ts";
+import { getPackageVersion } from "../runtime/productVersion.ts";
 import type { AdminContext, HealthSources } from "./http/context.ts";
 import type { HttpExchange, HttpRouter } from "./http/router.ts";
 
@@ -63,10 +64,10 @@ export function getLiveness(sources: HealthSources): HealthResponse {
  * to a server that is not ready, so the server reports ready unless another server would serve clients
  * better. The response lists all active health conditions, even if the server is ready.
  */
-export function getReadiness(sources: HealthSources): HealthResponse {
+export function getReadiness(sources: HealthSources, isPublic = false): HealthResponse {
   // Refresh the cached clock, which otherwise holds the time of the last processed event.
   sources.context.clock.update();
-  let conditions = getHealthReasons(collectHealthInputs(sources));
+  let conditions = getHealthReasons(collectHealthInputs(sources, isPublic));
   const waitingReason = sources.unlistedObserver?.waitingReason;
   if (waitingReason)
     conditions = [
@@ -80,6 +81,11 @@ export function getReadiness(sources: HealthSources): HealthResponse {
   if (disconnect === null) return response;
   const ageMs = Math.round(clock.monotonicMs - disconnect.timeMs);
   return { ...response, lastLeaseDisconnect: { ageMs, cause: disconnect.cause } };
+}
+
+/** Returns the response to the four-letter command `hlth`. Any client can read it, so it names no files. */
+export function getPublicHealth(sources: HealthSources): HealthResponse & { readonly version: string } {
+  return { ...getReadiness(sources, true), version: getPackageVersion() };
 }
 
 /** Returns the HTTP status for a health response: 200 or 503. */
@@ -121,17 +127,21 @@ function getIdentity({ context, clients }: HealthSources): HealthIdentity {
   };
 }
 
-function collectHealthInputs(sources: HealthSources): HealthInputs {
+function collectHealthInputs(sources: HealthSources, isPublic: boolean): HealthInputs {
   const { context, disk, memoryMonitor } = sources;
   const expiries = sources.getCertificateExpiries();
   const { config, lifecycle, stateMachines } = context;
   const { core, peer } = stateMachines;
   const isLeader = core?.role.kind === "leader";
+  const connectivity = peer?.getConnectivity() ?? null;
   return {
     lifecycleState: lifecycle.state,
     tickTimeMs: config.sessions.tickTimeMs,
     loadProgress: sources.getLoadProgress(),
-    connectivity: peer?.getConnectivity() ?? null,
+    connectivity:
+      isPublic && connectivity?.state === "looking" && typeof connectivity.corruption === "string"
+        ? { ...connectivity, corruption: "this server's data is corrupt, so it does not vote" }
+        : connectivity,
     uncommittedMs: core?.uncommittedMs ?? 0,
     pendingFsyncMs: disk.pendingSyncMs,
     memoryLevel: memoryMonitor.state.level,

@@ -34,6 +34,7 @@ export function findMisspelledSetting(name: string): SettingName | undefined {
 /** Common incorrect names for ZooKeeper settings, normalized with {@link normalizeName}. */
 const SYNONYMS: ReadonlyMap<string, SettingName> = new Map([
   ["port", "clientPort"],
+  ["authprovider", "authProvider.1"],
   ["listenport", "clientPort"],
   ["bindaddress", "clientPortAddress"],
   ["clientportbindaddress", "clientPortAddress"],

@@ -181,7 +181,7 @@ function describeMisspelledProperty(property: string): string | null {
 }
 
 function formatNameSuggestion(name: string): string {
-  const similarSetting = findSimilarName(name);
+  const similarSetting = findSimilarName(name)?.replace(/^authProvider\.X$/, "authProvider.1");
   return similarSetting === undefined ? "" : `; did you mean ${similarSetting}?`;
 }
 

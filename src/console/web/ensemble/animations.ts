@@ -20,6 +20,8 @@ const emptyFrame = { messages: [], tally: null, leader: null, elapsedMs: null };
 
 type Phase =
   | "Request"
+  | "Expiry"
+  | "Cleanup"
   | "Forward"
   | "Proposal"
   | "Ack"
@@ -297,7 +299,8 @@ const actionByTxnType: Readonly<Record<TxnType, string>> = {
 };
 
 /** Returns a short title for a transaction, such as `setData /a`. */
-export function formatTxnTitle({ type, path }: Pick<TxnEvent, "type" | "path">): string {
+export function formatTxnTitle({ type, path, cause }: Pick<TxnEvent, "type" | "path" | "cause">): string {
+  if (cause === "expiry") return "closeSession (expired)";
   if (type === "unknown") return "uncommitted write";
   return path === undefined ? type : `${type} ${formatPath(path)}`;
 }
@@ -317,7 +320,7 @@ export function buildWriteAnimation(
   currentEpoch = 0,
   isHistorical = false,
 ): Animation {
-  const { type, path, steps, zxid } = txn;
+  const { type, path, steps, zxid, cause } = txn;
   const voterIds = getVoterIds(members);
   const isStandalone = voterIds.length < 2;
   const quorumSize = getQuorumSize(voterIds.length);
@@ -334,7 +337,8 @@ export function buildWriteAnimation(
     steps.find(({ step }) => step !== "ack")?.id ??
     members.find(({ role }) => role === "leader")?.id ??
     reachableIds[0];
-  if (isStandalone) receivingMemberId = leader;
+  if (cause !== undefined) receivingMemberId = null;
+  else if (isStandalone) receivingMemberId = leader;
   const followerIds = reachableIds.filter((id) => id !== leader);
   const frames: Frame[] = [];
   const addFrame = (phase: Frame["phase"], caption: string, overrides: Partial<Frame> = {}): void =>
@@ -358,7 +362,18 @@ export function buildWriteAnimation(
     type === "multi" || path === undefined
       ? actionByTxnType[type]
       : `${actionByTxnType[type]} ${formatPath(path)}`;
-  if (receivingMemberId === null)
+  const initiator = isStandalone ? "the server" : `the leader (member ${leader})`;
+  if (cause === "expiry")
+    addFrame(
+      "Expiry",
+      `Session ${txn.session} has sent nothing for its timeout, so ${initiator} closes it and deletes its ephemeral znodes.`,
+    );
+  else if (cause === "cleanup")
+    addFrame(
+      "Cleanup",
+      `${path === undefined ? "A znode" : formatPath(path)} is an empty container or an expired TTL znode, so ${initiator} deletes it.`,
+    );
+  else if (receivingMemberId === null)
     addFrame(
       "Request",
       `A client sends a request to ${action}. The request reaches the leader (member ${leader}).`,
@@ -443,6 +458,7 @@ export function buildWriteAnimation(
     tally: isStandalone ? null : createTally(quorumSize),
     elapsedMs: commitMs,
   });
+  if (cause !== undefined) return animation;
 
   const subject =
     receivingMemberId === null

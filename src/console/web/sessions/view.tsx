@@ -8,6 +8,7 @@ import { formatCount, formatMs, formatNumber, formatPath, formatStaleNotice, for
 import { buildHref, buildZnodeHref, navigate, route } from "../router.ts";
 import { useMemberQueries } from "../useQuery.ts";
 import { useVirtualRows } from "../virtualRows.ts";
+import { EndedSessions, EndFacts, mergeEnds } from "./endedSessions.tsx";
 import {
   filterSessions,
   maxListedSessions,
@@ -175,7 +176,8 @@ function SessionPanel({ id }: { id: string }): JSX.Element {
     successfulQueries.find(({ response }) => response?.session.address !== undefined) ??
     (localQuery?.error === null ? localQuery : (successfulQueries.at(0) ?? localQuery));
   const { id: sourceMemberId = 0, response = null, updatedAt = 0, error = null } = preferredQuery ?? {};
-  const session = response?.session;
+  const endedRow = mergeEnds(successfulQueries.flatMap((query) => query.response?.session ?? []));
+  const session = endedRow ?? response?.session;
   const ephemeralPaths = (localQuery?.response ?? response)?.ephemeralPaths ?? [];
   const omittedCount = (session?.ephemerals ?? 0) - ephemeralPaths.length;
   const events = queries.flatMap(({ id: memberId, response: memberResponse }) =>
@@ -208,6 +210,7 @@ function SessionPanel({ id }: { id: string }): JSX.Element {
             </dd>
             <dt>Client</dt>
             <dd>{session.address ?? "unknown"}</dd>
+            {endedRow && <EndFacts row={endedRow} />}
             <dt>Timeout</dt>
             <dd>{session.timeoutMs === 0 ? "unknown" : formatMs(session.timeoutMs)}</dd>
             <dt>Ephemerals</dt>
@@ -338,6 +341,7 @@ export function SessionsView(): JSX.Element {
           <FilterField text={filter} hint="session or address" />
         </header>
         <SessionTable rows={list?.rows ?? []} order={order} selectedId={selectedId} />
+        <EndedSessions filter={filterText} />
         <footer>
           <p role="status">{formatFooter(list, localMember?.error ?? null)}</p>
           <UnreachableNotice members={members} />

@@ -16,6 +16,15 @@ import type { Watcher } from "../watches/watchManager.ts";
  */
 type ConnectionPhase = "new" | "connecting" | "open" | "closing" | "closed";
 
+/** The reasons for closing a connection that listeners tell apart. Any other reason is only displayed. */
+export const DisconnectReason = {
+  clientDisconnected: "client disconnected",
+  sessionClosed: "session closed",
+  sessionRejected: "unknown or expired session, or invalid session password",
+  roleEnded: "the role is over",
+  serverStopping: "server is stopping",
+} as const;
+
 /** A request that is waiting for its session's earlier writes to commit, or for a read barrier. */
 export class HeldRequest {
   /**

@@ -4,7 +4,7 @@ import type { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { ConnectRequest } from "../../../../protocol/records/client.ts";
 import { generateSessionPassword } from "../../jvm/sessionPassword.ts";
 import type { ServerState } from "../serverState.ts";
-import type { ClientConnection } from "./clientConnection.ts";
+import { DisconnectReason, type ClientConnection } from "./clientConnection.ts";
 import type { ConnectionManager } from "./connectionManager.ts";
 import type { ReplySender } from "./replySender.ts";
 
@@ -87,7 +87,7 @@ export class ConnectResponder {
     this.#replies.scheduleFlush(connection);
     if (connection.phase !== "connecting") return;
     connection.phase = "open";
-    this.#state.hooks.sessions?.onConnect(connection);
+    this.#state.hooks.onConnect(connection);
     this.#state.effects.resume(connection);
   }
 
@@ -96,6 +96,6 @@ export class ConnectResponder {
     writeConnectResponse(connection.out, 0, 0n, emptyPassword, connection.sentReadOnlyByte, this.#isReadOnly);
     this.#state.stats.recordSent(connection.stats);
     this.#replies.scheduleFlush(connection);
-    this.#connections.close(connection, "unknown or expired session, or invalid session password");
+    this.#connections.close(connection, DisconnectReason.sessionRejected);
   }
 }

@@ -4,7 +4,7 @@ import type { MemoryAdmission } from "../limits/lowMemory.ts";
 import type { ServerState } from "../serverState.ts";
 import { ExpiryQueue } from "../sessions/expiryQueue.ts";
 import type { RequestRecorder } from "../telemetry/requestAndCommitMetrics.ts";
-import { ClientConnection, type ConnectionOrigin } from "./clientConnection.ts";
+import { ClientConnection, DisconnectReason, type ConnectionOrigin } from "./clientConnection.ts";
 import { WatcherCleaner } from "./deadWatcherCleaner.ts";
 
 /** Maximum number of idle connections closed per tick. */
@@ -129,7 +129,7 @@ export class ConnectionManager {
    */
   close(connection: ClientConnection, reason: string): void {
     if (connection.phase === "closed") return;
-    this.#state.hooks.sessions?.onDisconnect(connection, reason);
+    this.#state.hooks.onDisconnect(connection, reason);
     // Discard output that is waiting for a lease renewal, or whose lease became stale while the output was
     // queued, because sending it would tell the client that its session is alive.
     if (connection.isOutputHeld || (connection.flushing && this.#isLeaseStale(connection)))
@@ -142,7 +142,7 @@ export class ConnectionManager {
   onDisconnect(connection: ClientConnection): void {
     if (connection.phase === "closed") return;
     this.#state.metrics.counters.connectionDropCount.add(1);
-    this.#state.hooks.sessions?.onDisconnect(connection, "client disconnected");
+    this.#state.hooks.onDisconnect(connection, DisconnectReason.clientDisconnected);
     this.#remove(connection);
   }
 

@@ -5,7 +5,7 @@ import { txnDigestVersion } from "../../../../protocol/records/txn.ts";
 import { assert } from "../../../util/assert.ts";
 import { isDigestDue } from "../../metrics/digestLog.ts";
 import type { Tree } from "../../tree/tree.ts";
-import type { ClientConnection } from "../clients/clientConnection.ts";
+import { DisconnectReason, type ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
 import type { CoreContext } from "../coreContext.ts";
 import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
@@ -65,7 +65,7 @@ export class Committer {
     const closedConnection = this.#applyToSessions(proposal);
     if (connection !== null) this.#completeRequest(proposal, connection);
     if (closedConnection !== null && closedConnection !== connection)
-      this.#server.connections.close(closedConnection, "session closed");
+      this.#server.connections.close(closedConnection, DisconnectReason.sessionClosed);
     this.#commitBarriers.onCommit(zxid);
     this.#sessionValidator?.onCommit(proposal);
     if (proposal.closeCost > 0) this.#closeLimiter.release(proposal.closeCost);
@@ -81,7 +81,7 @@ export class Committer {
     const connection = sessions.get(proposal.clientId)?.connection ?? null;
     if (connection === null || connection === proposal.connection) return;
     if (connection.isOutputHeld || (connection.flushing && leases.isStale(connection)))
-      connections.close(connection, "session closed");
+      connections.close(connection, DisconnectReason.sessionClosed);
   }
 
   /**
@@ -95,7 +95,7 @@ export class Committer {
       applySessionTxn(timeouts, op.type, clientId, op.record.timeOut);
     } else if (op.type === OpCode.closeSession) {
       applySessionTxn(timeouts, op.type, clientId, 0);
-      this.#server.hooks.sessions?.onClose(clientId);
+      this.#server.hooks.onClose(clientId, proposal.cxid);
       const session = sessions.get(clientId);
       if (session === undefined) return null;
       sessions.remove(session);

@@ -151,7 +151,13 @@ export class ConnectHandler {
    * until its connection times out.
    */
   #rejectGlobalSession(connection: ClientConnection, id: bigint): void {
-    const { lastProcessedZxid, replies } = this.#server;
+    const { lastProcessedZxid, replies, rejectionLog } = this.#server;
+    rejectionLog.report(
+      "read-only sessions",
+      "rejecting a new session in read-only mode; to accept read-only clients, set localSessionsEnabled=true " +
+        "and localSessionsUpgradingEnabled=true",
+      { address: connection.origin.remoteAddress },
+    );
     connection.sessionId = id;
     const mark = beginReply(connection.out, 0, lastProcessedZxid, ErrorCode.NOTREADONLY);
     endReply(connection.out, mark);

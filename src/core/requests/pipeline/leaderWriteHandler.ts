@@ -9,7 +9,7 @@ import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import { sessionExpiryMessages } from "../../logMessage.ts";
 import { StatOffset } from "../../tree/znode/statLayout.ts";
-import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
+import { DisconnectReason, HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import type { CoreContext } from "../coreContext.ts";
 import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
 import type { ExpiryListener, Session } from "../sessions/sessionTracker.ts";
@@ -138,15 +138,19 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
       }
       const submission = this.#initSubmission(OpCode.closeSession, sessionId, authIds, true);
       this.#reader.reset(emptyBytes, 0, 0);
+      // DIFFERS: ZooKeeper also logs a client's xid 0, although cxid 0 otherwise identifies an expiry.
+      const cxid = xid === 0 ? 1 : xid;
       const proposal = this.#writePath.submit(
         submission,
         this.#reader,
-        xid,
+        cxid,
         connection,
         receivedMs,
         largeBytes,
       );
-      if (proposal !== null) connection.enqueue(proposal);
+      if (proposal === null) return null;
+      proposal.xid = xid;
+      connection.enqueue(proposal);
       return proposal;
     });
   }
@@ -340,16 +344,16 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
     const localSessionHandler = this.#localSessionHandler;
     if (session.local && localSessionHandler !== null) return localSessionHandler.expireSession(session);
     this.#server.metrics.counters.staleSessionsExpired.add(1);
-    this.#server.hooks.sessions?.onExpire(session.id);
+    const endDetails = this.#server.hooks.onExpire(session);
     this.#server.effects.report({
       level: "info",
       message: sessionExpiryMessages.global,
-      details: { session: formatHex(session.id), timeoutMs: session.timeoutMs },
+      details: { session: formatHex(session.id), timeoutMs: session.timeoutMs, ...endDetails },
     });
     // The client may hold a lock, so disconnect it before other clients can see its ephemeral znodes
     // disappear.
     if (session.connection !== null && this.#server.tree.getEphemeralCount(session.id) > 0)
-      this.#server.connections.close(session.connection, "session closed");
+      this.#server.connections.close(session.connection, DisconnectReason.sessionClosed);
     this.closeSession(session.id);
   }
 

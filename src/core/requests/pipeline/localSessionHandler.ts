@@ -49,6 +49,7 @@ export class LocalSessionHandler implements ExpiryListener<ClientConnection> {
       recorder.recordReply(connection, xid, metrics.ops.get(type), receivedMs, false);
       return connectResponder.accept(connection);
     }
+    this.#server.hooks.onClose(connection.sessionId, xid);
     if (connection.session !== null) this.sessions.remove(connection.session);
     const mark = beginReply(connection.out, xid, lastProcessedZxid, ErrorCode.OK);
     endReply(connection.out, mark);
@@ -61,10 +62,11 @@ export class LocalSessionHandler implements ExpiryListener<ClientConnection> {
    */
   expireSession(session: Session<ClientConnection>): void {
     this.#server.metrics.counters.staleSessionsExpired.add(1);
+    const endDetails = this.#server.hooks.onExpire(session);
     this.#server.effects.report({
       level: "info",
       message: sessionExpiryMessages.local,
-      details: { session: formatHex(session.id), timeoutMs: session.timeoutMs },
+      details: { session: formatHex(session.id), timeoutMs: session.timeoutMs, ...endDetails },
     });
     const { connection } = session;
     this.sessions.remove(session);

@@ -1,5 +1,7 @@
 import type { ACL } from "../../../../protocol/records/client.ts";
+import type { LogMessage } from "../../logMessage.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
+import type { Session } from "../sessions/sessionTracker.ts";
 import type { WatchPath } from "../watches/watchManager.ts";
 import type { TxnOp } from "../writes/txnOp.ts";
 
@@ -8,6 +10,7 @@ export interface CommittedTxn {
   readonly zxid: bigint;
   /** ID of the session that sent the request, or 0 for internal requests. */
   readonly clientId: bigint;
+  readonly cxid: number;
   readonly op: TxnOp;
   /** The connection waiting for the reply, or null if there is none on this server. */
   readonly connection: ClientConnection | null;
@@ -30,13 +33,22 @@ export interface TxnListener {
   onCommit(txn: CommittedTxn): void;
 }
 
-/** Observes session events for this server's clients. Implementations must not call back into the server. */
-export interface SessionListener {
+/** Observes how sessions connect and end. Implementations must not call back into the server. */
+export interface SessionEndListener {
   onConnect(connection: ClientConnection): void;
   onDisconnect(connection: ClientConnection, reason: string): void;
-  /** Called when a session expires, before `onClose`. Only called on a leader or standalone server. */
+  /**
+   * Called on the server that expires a session. Returns additional details for the log. `onClose` follows
+   * unless the session is local.
+   */
+  onExpire(session: Session<ClientConnection>): LogMessage["details"];
+  /** Called when a closeSession is applied, before the session is removed. */
+  onClose(sessionId: bigint, cxid: number): void;
+}
+
+/** Also observes the watches of this server's clients, which costs time in each read that sets one. */
+export interface SessionListener extends Omit<SessionEndListener, "onExpire"> {
   onExpire(sessionId: bigint): void;
-  onClose(sessionId: bigint): void;
   onWatchSet(connection: ClientConnection, path: WatchPath): void;
   onWatchFired(connection: ClientConnection, path: string, acl: readonly ACL[]): void;
 }
@@ -48,4 +60,25 @@ export interface SessionListener {
 export class ServerHooks {
   txns: TxnListener | null = null;
   sessions: SessionListener | null = null;
+  sessionEnds: SessionEndListener | null = null;
+
+  onConnect(connection: ClientConnection): void {
+    this.sessionEnds?.onConnect(connection);
+    this.sessions?.onConnect(connection);
+  }
+
+  onDisconnect(connection: ClientConnection, reason: string): void {
+    this.sessionEnds?.onDisconnect(connection, reason);
+    this.sessions?.onDisconnect(connection, reason);
+  }
+
+  onExpire(session: Session<ClientConnection>): LogMessage["details"] {
+    this.sessions?.onExpire(session.id);
+    return this.sessionEnds?.onExpire(session);
+  }
+
+  onClose(sessionId: bigint, cxid: number): void {
+    this.sessionEnds?.onClose(sessionId, cxid);
+    this.sessions?.onClose(sessionId, cxid);
+  }
 }

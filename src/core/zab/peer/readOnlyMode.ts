@@ -77,6 +77,12 @@ export class ReadOnlyService {
     );
     const role = { kind: "readOnly", endedSessionIds: this.#endedSessionIds } as const;
     this.#server = this.#io.clientListener.startServing(role, "read-only");
+    if (this.#server.localSessions === null)
+      this.#io.report(
+        "warn",
+        "no client can connect in read-only mode, because a session needs a quorum; to serve reads, set " +
+          "localSessionsEnabled=true and localSessionsUpgradingEnabled=true",
+      );
   }
 
   /** Leaves read-only mode when the election ends or the server stops. Clients must reconnect. */

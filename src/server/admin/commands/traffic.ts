@@ -1,5 +1,7 @@
+import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { getHotPaths, getTopClients } from "../../../core/metrics/trafficReport.ts";
 import { findListablePath } from "../../../core/requests/listablePath.ts";
+import type { ZooKeeperServer } from "../../../core/requests/zooKeeperServer.ts";
 import { toJsonFields } from "../json.ts";
 import type { Command } from "./commandDefinition.ts";
 
@@ -26,13 +28,45 @@ export const trafficCommands: readonly Command[] = [
   {
     names: ["top_clients"],
     description:
-      "Lists this server's clients that caused the most load in the last five minutes. Specific to Zabra.",
+      "Lists this server's clients that caused the most load in the last five minutes, and those that hold " +
+      "the most connections and watches. Specific to Zabra.",
     response: {
       description:
         "`seconds` (the period) and the totals `reads`, `writes`, `read_bytes` and `written_bytes`. The " +
         "arrays `addresses` and `sessions` have up to 20 elements each, with `address`, the same four " +
-        "counts, and `session` for a session.",
+        "counts, and `session` for a session. To show leaks, `most_connections` lists up to 20 addresses with " +
+        "their open `connections`, and `most_watches` up to 20 sessions with `session`, `address` and `watches`.",
     },
-    runWhenServing: (view) => toJsonFields(getTopClients(view)),
+    runWhenServing(view, { context }) {
+      const { core } = context.stateMachines;
+      return toJsonFields({ ...getTopClients(view), ...(core === null ? {} : getTopResourceUsers(core)) });
+    },
   },
 ];
+
+const maxResourceUsers = 20;
+
+/** Returns the clients that hold the most connections and watches, which need not cause any load. */
+function getTopResourceUsers({ connections, watches }: ZooKeeperServer): {
+  readonly most_connections: readonly { address: string; connections: number }[];
+  readonly most_watches: readonly { session: string; address: string; watches: number }[];
+} {
+  const countByAddress = new Map<string, number>();
+  const watchers: { sessionId: bigint; address: string; count: number }[] = [];
+  for (const connection of connections) {
+    const { sessionId, origin } = connection;
+    const address = origin.remoteAddress;
+    countByAddress.set(address, (countByAddress.get(address) ?? 0) + 1);
+    const count = watches.data.getWatchCount(connection) + watches.child.getWatchCount(connection);
+    if (count > 0) watchers.push({ sessionId, address, count });
+  }
+  return {
+    most_connections: Array.from(countByAddress, ([address, count]) => ({ address, connections: count }))
+      .sort((a, b) => b.connections - a.connections)
+      .slice(0, maxResourceUsers),
+    most_watches: watchers
+      .sort((a, b) => b.count - a.count)
+      .slice(0, maxResourceUsers)
+      .map(({ sessionId, address, count }) => ({ session: formatHex(sessionId), address, watches: count })),
+  };
+}

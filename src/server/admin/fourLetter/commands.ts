@@ -250,6 +250,8 @@ export interface FourLetterOptions {
   readonly traceMask: TraceMask;
   /** Returns true if `mntr` should currently be allowed regardless of the whitelist. */
   readonly isMntrAllowed?: () => boolean;
+  /** Returns the response to `hlth`. */
+  readonly getHealth: () => object;
 }
 
 /**
@@ -259,11 +261,13 @@ export class FourLetterCommands {
   readonly #enabledCommands: ReadonlySet<string>;
   readonly #traceMask: TraceMask;
   readonly #isMntrAllowed: (() => boolean) | undefined;
+  readonly #getHealth: () => object;
 
   constructor(options: FourLetterOptions) {
     this.#enabledCommands = parseWhitelist(options.whitelist, options.isReadOnlyModeEnabled);
     this.#traceMask = options.traceMask;
     this.#isMntrAllowed = options.isMntrAllowed;
+    this.#getHealth = options.getHealth;
   }
 
   /**
@@ -285,7 +289,9 @@ export class FourLetterCommands {
     argument: Uint8Array = new Uint8Array(0),
   ): Lines | null {
     const isEnabled =
-      this.#enabledCommands.has(command) || (command === "mntr" && this.#isMntrAllowed?.() === true);
+      this.#enabledCommands.has(command) ||
+      command === "hlth" ||
+      (command === "mntr" && this.#isMntrAllowed?.() === true);
     if (!isEnabled) return [`${command} is not executed because it is not in the whitelist.\n`];
     if (command === TELNET_CLOSE) return null;
     const output = this.#dispatch(command, view, argument);
@@ -303,6 +309,8 @@ export class FourLetterCommands {
         return "imok";
       case "envi":
         return formatEnvi();
+      case "hlth":
+        return `${JSON.stringify(this.#getHealth())}\n`;
       // Clients send `isro` to find a read-write server.
       case "isro":
         return view.mode === null ? "null" : view.mode === "read-only" ? "ro" : "rw";
@@ -319,7 +327,7 @@ export class FourLetterCommands {
   }
 }
 
-type ServingCommand = Exclude<FourLetterCommand, "ruok" | "envi" | "isro" | "gtmk" | "stmk">;
+type ServingCommand = Exclude<FourLetterCommand, "ruok" | "envi" | "hlth" | "isro" | "gtmk" | "stmk">;
 
 function executeServingCommand(command: ServingCommand, view: ServerView): string | Lines {
   switch (command) {

@@ -21,6 +21,12 @@ export const fourLetterTable = [
   { name: "gtmk", description: "Prints the trace mask." },
   { name: "hash", description: "Lists recent digests of the tree with their zxids." },
   {
+    name: "hlth",
+    description:
+      "Prints the JSON response of [`/readyz`](#health-checks) and the `version` of Zabra, even without a " +
+      "leader. Always enabled, because `zabra doctor` needs it. Specific to Zabra.",
+  },
+  {
     name: "isro",
     description: "Prints `rw`, or `ro` in read-only mode, or `null` if the server is not serving requests.",
   },

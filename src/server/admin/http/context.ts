@@ -10,6 +10,7 @@ import type { UnlistedObserver } from "../../peers/memberDeps.ts";
 import type { ServerContext } from "../../runtime/context.ts";
 import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";
+import type { SessionHistory } from "../../runtime/sessionHistory.ts";
 
 /** The components from which server health is computed. Reading them is cheap and has no side effects. */
 export interface HealthSources {
@@ -41,6 +42,7 @@ export interface AdminContext extends ServerContext {
   /** Admits clients that connect over WebSocket, and verifies client certificates. */
   readonly clients: Pick<ClientListener, "admit" | "certificateVerifier">;
   readonly hooks: ServerHooks;
+  readonly sessionHistory: SessionHistory;
   /** The member's history of votes and roles. Empty on a standalone server. */
   readonly electionHistory: ElectionHistory;
   /** Takes and restores snapshots while the server is running. */

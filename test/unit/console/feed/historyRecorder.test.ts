@@ -30,6 +30,7 @@ function createTxn(startMs: number, path: string, opCount = 1): TracedTxn {
     type: "multi",
     session: 1n,
     via: null,
+    cause: null,
     isCommitted: true,
     isReported: false,
   } as const;

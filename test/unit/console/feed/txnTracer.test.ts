@@ -11,6 +11,7 @@ describe("TxnTracer", () => {
       1,
       () => 1,
       { exactMs: 0, monotonicMs: 0 },
+      { isExpiry: () => false },
     );
     for (let zxid = 1n; zxid <= 300n; zxid++) {
       tracer.onPropose(zxid, 10);
@@ -30,6 +31,7 @@ describe("TxnTracer", () => {
       1,
       () => 1,
       clock,
+      { isExpiry: () => false },
     );
     for (let zxid = 1n; zxid <= 50n; zxid++) {
       const receivedMs = clock.monotonicMs;
@@ -39,6 +41,7 @@ describe("TxnTracer", () => {
       tracer.onCommit({
         zxid,
         clientId: 1n,
+        cxid: 1,
         op: createErrorOp(0),
         connection: {} as ClientConnection,
         receivedMs,

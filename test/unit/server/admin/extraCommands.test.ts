@@ -74,6 +74,20 @@ describe("AdminServer commands not in ZooKeeper 3.9", () => {
     expect(clients.addresses.map(({ address }) => address)).to.deep.equal(["127.0.0.1"]);
   });
 
+  it("report the clients with the most connections and watches in top_clients", async () => {
+    const [idleClient, watcher] = await connectClients(2);
+    for (const path of ["/a", "/b", "/c"]) await watcher.exists(`/unwatched${path}`, true);
+    const response = (await readJson(server.request("/commands/top_clients"))) as {
+      most_connections: { connections: number }[];
+      most_watches: unknown[];
+    };
+    expect(response.most_connections[0].connections).to.be.at.least(2);
+    expect(response.most_watches).to.deep.equal([
+      { session: `0x${watcher.sessionId.toString(16)}`, address: "127.0.0.1", watches: 3 },
+    ]);
+    for (const client of [idleClient, watcher]) client.close();
+  });
+
   it("require authentication to set, but not to read, log_level", async () => {
     expect(await readJson(server.request("/commands/log_level"))).to.include({ level: "info", error: null });
     expect((await server.request("/commands/log_level?level=error", { method: "POST" })).status).to.equal(

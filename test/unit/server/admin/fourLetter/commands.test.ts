@@ -28,6 +28,7 @@ function createCommands(whitelist: string | null = "*", isReadOnlyModeEnabled = 
     whitelist,
     isReadOnlyModeEnabled,
     traceMask: new TraceMask(),
+    getHealth: () => ({}),
   });
 }
 

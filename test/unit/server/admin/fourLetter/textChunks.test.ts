@@ -50,6 +50,7 @@ describe("large four-letter command responses", () => {
       whitelist: "*",
       isReadOnlyModeEnabled: false,
       traceMask: new TraceMask(),
+      getHealth: () => ({}),
     }).execute(command, view) ?? [];
 
   /**

@@ -1,0 +1,101 @@
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { createServer, type AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { once } from "node:events";
+import { expect } from "chai";
+import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
+import { queryMemberStatus } from "../../../src/cli/doctor/memberStatus.ts";
+import { diagnoseServers } from "../../../src/cli/doctor/remoteServerChecks.ts";
+import { formatDiagnosis, formatFindingForHost, needsAction } from "../../../src/cli/doctor/reportFormat.ts";
+import { withProgress } from "../../../src/cli/terminal/progress.ts";
+import { FULL_VERSION } from "../../../src/core/metrics/apacheVersion.ts";
+import { startServer } from "../../../src/index.ts";
+import { getPackageVersion } from "../../../src/server/runtime/productVersion.ts";
+import { TestEnsemble } from "../../ensemble/testEnsemble.ts";
+import { skipUnless } from "../../harness/platform.ts";
+import { join } from "../../harness/portablePaths.ts";
+import { RawClient } from "../../harness/rawClient.ts";
+import { diagnoseDataDir, getSingleFinding } from "./testHelpers.ts";
+
+const diagnose = (server: string) =>
+  withProgress("", () => diagnoseServers({ ...createDefaultConnectionArgs(), server, timeoutMs: 1000 }));
+
+describe("zabra doctor with an ensemble", function () {
+  this.timeout(60_000);
+  let ensemble: TestEnsemble;
+  beforeEach(async () => {
+    ensemble = await TestEnsemble.create(3, [], { "4lw.commands.whitelist": "" });
+    await ensemble.start();
+  });
+  afterEach(() => ensemble.close());
+
+  it("lists each member's role, product and version", async () => {
+    const diagnosis = await diagnose(ensemble.members.map(({ connectString }) => connectString).join());
+    const leader = await ensemble.getLeader();
+    expect(formatDiagnosis({ ...diagnosis, findings: diagnosis.findings.map(formatFindingForHost) }))
+      .to.include("is healthy")
+      .and.match(
+        new RegExp(`^${leader.connectString} +${leader.sid} +leader +Zabra +${getPackageVersion()}$`, "m"),
+      );
+  });
+
+  it("gives the reason from /readyz for a member without a leader", async () => {
+    const [member, ...others] = ensemble.members;
+    const looking = member.waitForLog(/^LOOKING/);
+    await Promise.all(others.map((other) => other.stop()));
+    await looking;
+    const { findings, members } = await diagnose(member.connectString);
+    expect(getSingleFinding(findings, "server").cause).to.include("no leader: in the LOOKING state");
+    expect(members?.[0]).to.include({ role: "looking", product: "Zabra" });
+  });
+
+  it("accepts the data of members that were restarted but never had a client", async () => {
+    await Promise.all(ensemble.members.map((member) => member.stop()));
+    await ensemble.start();
+    await Promise.all(ensemble.members.map((member) => member.stop()));
+    for (const { dir } of ensemble.members)
+      expect(needsAction(await diagnoseDataDir(dir)), dir).to.equal(false);
+  });
+});
+
+describe("the doctor's member table", () => {
+  const cases = [
+    ["3.8.4-abc, built on 2024", "", "ZooKeeper", "3.8.4"],
+    [FULL_VERSION, "java.vendor=Debian", "ZooKeeper", "3.9.6"],
+    [FULL_VERSION, "java.vendor=Node.js", "Zabra", "earlier than this release"],
+    [FULL_VERSION, "envi is not executed", "ZooKeeper 3.9.6 or an earlier Zabra", null],
+  ] as const;
+  for (const [srvrVersion, envi, product, version] of cases)
+    it(`identifies ${product} ${version ?? "without a guess"}`, async () => {
+      const responses: Record<string, string> = {
+        srvr: `Zookeeper version: ${srvrVersion}\nMode: follower\n`,
+        envi,
+      };
+      const server = createServer((socket) =>
+        socket.on("data", (command) => socket.end(responses[String(command)] ?? "")),
+      );
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      const { row } = await queryMemberStatus(
+        `127.0.0.1:${(server.address() as AddressInfo).port}`,
+        false,
+        true,
+      );
+      server.close();
+      expect(row).to.include({ role: "follower", product, version });
+    });
+});
+
+describe("zabra doctor with one directory for data and logs", () => {
+  it("does not suggest moving files into the directory that they are in", async function () {
+    skipUnless(this, "symlinks");
+    const dir = mkdtempSync(join(tmpdir(), "zabra-doctor-"));
+    const [dataDir, logDir] = [join(dir, "data"), join(dir, "logs")];
+    const server = await startServer({ dataDir });
+    (await RawClient.openSession(server.port)).close();
+    await server.stop();
+    symlinkSync(dataDir, logDir);
+    const { findings } = await diagnoseDataDir(dataDir, logDir);
+    rmSync(dir, { recursive: true });
+    expect(getSingleFinding(findings, "folder").next).to.include("are the same directory");
+  });
+});
