@@ -4,7 +4,7 @@ import { corruptByteSilently } from "../../../test/harness/silentCorruption.ts";
 import { SpawnedServer } from "../../../test/harness/spawnedServer.ts";
 import type { Ensemble } from "../../harness/ensemble.ts";
 import { zabraBin } from "../../harness/paths.ts";
-import { superUser } from "../../harness/server.ts";
+import { allocatePort, superUser } from "../../harness/server.ts";
 import type { Scenario, ScenarioContext } from "./scenario.ts";
 import { markerAclId, restart, writeMarker } from "./serverScenarios.ts";
 
@@ -108,7 +108,12 @@ const observerDifferences: Scenario = async (context) => {
     context.prove(
       ["ZooKeeperObserverUnproven"],
       // With only that follower to compare with, the observer cannot tell whose copy is wrong.
-      () => observer.restart({ addresses: follower.connectString }),
+      async () => {
+        const unreachableAddresses = [await allocatePort(), await allocatePort()].map(
+          (port) => `127.0.0.1:${port}`,
+        );
+        await observer.restart({ addresses: [follower.connectString, ...unreachableAddresses].join() });
+      },
       async () => {
         await restart(follower, () => follower.wipe());
         await observer.restart();
