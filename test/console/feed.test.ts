@@ -1,7 +1,14 @@
 import { once } from "node:events";
 import { expect } from "chai";
 import { formatHex, toHexString } from "../../protocol/zxidAndHex.ts";
-import { encodeCreateBody, encodeInt, encodeString, RawClient } from "../harness/rawClient.ts";
+import {
+  encodeAcl,
+  encodeCreateBody,
+  encodeInt,
+  encodeString,
+  RawClient,
+  requests,
+} from "../harness/rawClient.ts";
 import { AdminTestServer } from "../unit/server/admin/adminServer.ts";
 import { FeedReader } from "./feedReader.ts";
 import { openWebSocket, waitForCloseCode } from "./webSocketClient.ts";
@@ -268,6 +275,14 @@ describe("the console feed", () => {
     expect(response).to.have.property("settings");
     expect(JSON.stringify(response)).to.contain("tickTime");
     expect(JSON.stringify(response)).not.to.match(/hunter2|D\/InIHSb7/);
+  });
+
+  it("asks a local client for credentials only if it would reject made-up ones", async () => {
+    await startAdminServer("clientPortAddress=0.0.0.0");
+    const client = await openClient();
+    expect(await (await openFeed(client)).waitForEvent("access")).to.include({ login: "free" });
+    await client.execute(requests.setACL("/", encodeAcl([1, "world", "anyone"])));
+    expect(await (await openFeed(client)).waitForEvent("access")).to.include({ login: "needed" });
   });
 
   it("requires AdminServer credentials for sensitive queries from remote clients", async () => {

@@ -94,6 +94,17 @@ describe("a server without a quorum", function () {
     return reader;
   }
 
+  it("logs that it rejects new clients in read-only mode without local sessions", async () => {
+    ensemble = await TestEnsemble.create(3, [], { "readonlymode.enabled": true });
+    await ensemble.start();
+    const [member, ...otherMembers] = ensemble.members;
+    const warning = member.waitForLog(/^no client can connect in read-only mode/);
+    await Promise.all([warning, ...otherMembers.map((other) => other.stop())]);
+    const rejection = member.waitForLog(/^rejecting a new session in read-only mode/);
+    void (await openClient(member)).connect(10_000, 0n, undefined, true).catch(() => false);
+    expect(await rejection).to.include("localSessionsEnabled=true");
+  });
+
   it("reports an existing local session as expired in read-only mode", async () => {
     ensemble = await TestEnsemble.create(3, [], { "readonlymode.enabled": true, localSessionsEnabled: true });
     await ensemble.start();

@@ -311,9 +311,9 @@ export const commands = {
     arguments: { "<files...>": "snapshot files from a version-2 directory" },
     options: {
       du: createFlagOption("list the largest subtrees with their bytes and znodes"),
-      path: createStringOption("<path>", "with --du, the subtree to measure (default: /)"),
-      depth: createIntegerOption("with --du, the number of levels to list (default: 3)", 1),
-      count: createIntegerOption("with --du, the number of subtrees to list (default: 20)", 1),
+      path: { ...createStringOption("<path>", "with --du, the subtree to measure"), defaultText: "/" },
+      depth: { ...createIntegerOption("with --du, the number of levels to list", 1), defaultText: "3" },
+      count: { ...createIntegerOption("with --du, the number of subtrees to list", 1), defaultText: "20" },
       json: jsonOption,
       help: helpOption,
     },

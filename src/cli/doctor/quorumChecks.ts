@@ -6,7 +6,7 @@ import type { Tree } from "../../core/tree/tree.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import type { LeaseDisconnect } from "../../server/admin/healthRoutes.ts";
+import type { LeaseDisconnect } from "../../server/admin/status/health.ts";
 import { haveCommonAddress, parseFileVersion } from "../../server/config/dynamicConfigFile.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import { createTransport, type PeerTransport } from "../../server/peers/transport.ts";

@@ -2,7 +2,7 @@ import { request as requestHttp, type IncomingMessage } from "node:http";
 import type { SecureContextOptions } from "node:tls";
 import { noLeaderPrefix, type HealthCode, type HealthReason } from "../../core/metrics/healthChecks.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
-import type { LeaseDisconnect } from "../../server/admin/healthRoutes.ts";
+import type { LeaseDisconnect } from "../../server/admin/status/health.ts";
 import type {
   AdminConfig,
   AdminTlsConfig,

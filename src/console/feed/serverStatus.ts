@@ -4,7 +4,7 @@ import { isReady, maxUnresponsiveTicks, type LookingConnectivity } from "../../c
 import type { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
-import { getReadiness } from "../../server/admin/healthRoutes.ts";
+import { getReadiness } from "../../server/admin/status/health.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
 import { isWildcardHost } from "../../server/config/hostNames.ts";
 import type { ElectionStatus, MemberRole, MemberStatus, ServerEvent } from "../messages/feed.ts";

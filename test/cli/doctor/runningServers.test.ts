@@ -1,8 +1,9 @@
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { once } from "node:events";
 import { expect } from "chai";
+import { adler32 } from "../../../protocol/checksums.ts";
 import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
 import { queryMemberStatus } from "../../../src/cli/doctor/memberStatus.ts";
 import { diagnoseServers } from "../../../src/cli/doctor/remoteServerChecks.ts";
@@ -83,6 +84,31 @@ describe("the doctor's member table", () => {
       server.close();
       expect(row).to.include({ role: "follower", product, version });
     });
+});
+
+describe("zabra doctor with a sequence counter at its limit", () => {
+  it("names the parent", async () => {
+    const dataDir = mkdtempSync(join(tmpdir(), "zabra-doctor-"));
+    const server = await startServer({ dataDir, config: { "digest.enabled": false } });
+    const client = await RawClient.openSession(server.port);
+    await client.create("/locks");
+    await client.create("/locks/a");
+    await client.closeSession();
+    await server.stop();
+    // Give the child's create transaction the highest parent cversion, which follows the ACL and a flag.
+    const logFile = join(dataDir, "version-2", "log.1");
+    const bytes = readFileSync(logFile);
+    const recordStart = bytes.indexOf("/locks/a") - 36;
+    bytes.writeInt32BE(2 ** 31 - 1, bytes.indexOf("anyone", recordStart) + 7);
+    const recordEnd = recordStart + bytes.readInt32BE(recordStart - 4);
+    bytes.writeBigInt64BE(BigInt(adler32(bytes, recordStart, recordEnd)), recordStart - 12);
+    writeFileSync(logFile, bytes);
+    const { findings } = await diagnoseDataDir(dataDir);
+    rmSync(dataDir, { recursive: true });
+    expect(getSingleFinding(findings, "sequence").cause).to.equal(
+      "the sequence counter of /locks has stopped at 2147483647",
+    );
+  });
 });
 
 describe("zabra doctor with one directory for data and logs", () => {

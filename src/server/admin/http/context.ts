@@ -1,6 +1,4 @@
-import type { CertificateAudience, LoadProgress } from "../../../core/metrics/healthChecks.ts";
 import type { ServerView } from "../../../core/metrics/serverView.ts";
-import type { MemoryState } from "../../../core/requests/limits/lowMemory.ts";
 import type { ServerHooks } from "../../../core/requests/telemetry/hooks.ts";
 import type { TraceMask } from "../../../core/requests/telemetry/requestTracing.ts";
 import type { SnapshotRestoreApi } from "../../disk/snapshotAndRestore.ts";
@@ -8,26 +6,8 @@ import type { ClientListener } from "../../net/clientListener.ts";
 import type { ElectionHistory } from "../../peers/electionHistory.ts";
 import type { UnlistedObserver } from "../../peers/memberDeps.ts";
 import type { ServerContext } from "../../runtime/context.ts";
-import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
-import type { ServerAddress } from "../../runtime/serverAddress.ts";
 import type { SessionHistory } from "../../runtime/sessionHistory.ts";
-
-/** The components from which server health is computed. Reading them is cheap and has no side effects. */
-export interface HealthSources {
-  readonly context: Pick<ServerContext, "clock" | "config" | "lifecycle" | "stateMachines">;
-  readonly clients: { readonly address: ServerAddress };
-  readonly unlistedObserver?: { readonly waitingReason: string | null } | undefined;
-  readonly disk: { readonly pendingSyncMs: number };
-  readonly memoryMonitor: { readonly state: MemoryState; getUsageByLimit(): UsageByLimit };
-  /**
-   * Expiration times of this server's certificates, in ms since 1970. Infinity if there is no certificate.
-   */
-  getCertificateExpiries(): CertificateExpiries;
-  /** Returns the progress of the current data load, or null if no data is being loaded. */
-  getLoadProgress(): LoadProgress | null;
-}
-
-export type CertificateExpiries = Readonly<Record<CertificateAudience, number>>;
+import type { HealthSources } from "../status/health.ts";
 
 /** The parts of the server that HTTP route handlers can access. */
 export interface AdminContext extends ServerContext {

@@ -14,11 +14,11 @@ import { createListenError } from "../../net/listenErrors.ts";
 import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import { getPackageVersion } from "../../runtime/productVersion.ts";
 import { joinIntoChunks } from "../fourLetter/textChunks.ts";
-import { getReadiness, type HealthResponse } from "../healthRoutes.ts";
 import { createHostCheck } from "../hostAndOriginChecks.ts";
-import type { AdminContext, CertificateExpiries } from "../http/context.ts";
+import type { AdminContext } from "../http/context.ts";
 import { HttpPort } from "../http/httpServer.ts";
 import { HttpRouter, type HttpExchange } from "../http/router.ts";
+import { getReadiness, type CertificateExpiries, type HealthResponse } from "../status/health.ts";
 import { AdminTls } from "../tls.ts";
 import {
   expositionContentType,

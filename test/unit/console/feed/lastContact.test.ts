@@ -32,6 +32,17 @@ describe("the last contact time in getElectionStatus", () => {
     expect(getMinutesSinceContact(history)).to.deep.equal([5, 5]);
   });
 
+  it("is not the previous election, although no voter has voted since", () => {
+    history.getMsSinceLastVote = () => 60 * minuteMs;
+    const peer = {
+      getConnectivity: () => ({ state: "looking", durationMs: 100, unresponsiveSids: [2n] }),
+      config: { votingMembers: new Set([1n, 2n]), containsQuorum: () => false, hierarchy: null },
+    };
+    const config = { ensemble: { sid: 1n, maxNotificationIntervalMs: minuteMs } };
+    const context = { stateMachines: { peer }, config, electionHistory: history };
+    expect(getElectionStatus(context as unknown as AdminContext)?.silent).to.deep.equal([]);
+  });
+
   it("is not updated when an election connection closes after contact was lost", () => {
     history.recordConnectionLoss(3n);
     expect(getMinutesSinceContact(history)).to.deep.equal([5, 5]);

@@ -129,6 +129,10 @@ describe("a configuration warning", () => {
       expect(getDiagnostics(`${name}=5`)).to.match(new RegExp(`did you mean ${key}\\?${suffix}$`));
     });
 
+  it("suggests a usable name for authProvider", () => {
+    expect(getDiagnostics("authProvider=a.B")).to.include("did you mean authProvider.1?");
+  });
+
   const unitSuffixCases: [string, string][] = [
     ["autopurge.purgeInterval=120min", "autopurge.purgeInterval=2"],
     ["autopurge.purgeInterval=off", "autopurge.purgeInterval=0"],

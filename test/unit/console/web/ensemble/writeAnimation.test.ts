@@ -32,6 +32,16 @@ function getCaptions(frames: readonly Frame[]): readonly string[] {
 }
 
 describe("buildWriteAnimation", () => {
+  for (const [cause, phase] of [
+    ["expiry", "Expiry"],
+    ["cleanup", "Cleanup"],
+  ] as const)
+    it(`shows no client for a transaction whose cause is ${cause}`, () => {
+      const { frames, client } = buildWriteAnimation({ ...txn, cause }, threeMembers, 1);
+      expect(frames.map((frame) => frame.phase)).to.deep.equal([phase, "Proposal", "Ack", "Ack", "Commit"]);
+      expect(client).to.equal(null);
+    });
+
   it("captions each step of a write from the client's request to the reply", () => {
     const { frames, client, zxid } = buildWriteAnimation(txn, threeMembers, 1);
     expect(getCaptions(frames)).to.deep.equal([

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import type { ServerView } from "../../../../../src/core/metrics/serverView.ts";
-import type { HealthResponse } from "../../../../../src/server/admin/healthRoutes.ts";
+import type { HealthResponse } from "../../../../../src/server/admin/status/health.ts";
 import { scrape } from "../../../../../src/server/admin/prometheus/exporter.ts";
 import { GcMonitor } from "../../../../../src/server/admin/prometheus/processMetrics.ts";
 import { createFakeLeaderView, createFakeServerView } from "../../../../harness/fakeServerView.ts";

@@ -8,7 +8,7 @@ import {
   getHealthStatusCode,
   getLiveness,
   getReadiness,
-} from "../../../../../src/server/admin/healthRoutes.ts";
+} from "../../../../../src/server/admin/status/health.ts";
 import { loadConfig } from "../../../../../src/server/config/loadConfig.ts";
 import { createTimedFileSystem, OpenLogs } from "../../../../../src/server/disk/fsyncTiming.ts";
 import { nodeFileSystem } from "../../../../../src/server/disk/nodeFileSystem.ts";

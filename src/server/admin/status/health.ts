@@ -1,0 +1,173 @@
+import {
+  certificateAudiences,
+  checkLiveness,
+  getHealthReasons,
+  isReady,
+  type CertificateAudience,
+  type HealthCode,
+  type HealthInputs,
+  type HealthReason,
+  type LoadProgress,
+} from "../../../core/metrics/healthChecks.ts";
+import { getRoleName } from "../../../core/metrics/serverView.ts";
+import type { MemoryState } from "../../../core/requests/limits/lowMemory.ts";
+import { wallMs } from "../../../node/realTime.ts";
+import type { ServerContext } from "../../runtime/context.ts";
+import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
+import { getPackageVersion } from "../../runtime/productVersion.ts";
+import type { ServerAddress } from "../../runtime/serverAddress.ts";
+
+/** The components from which server health is computed. Reading them is cheap and has no side effects. */
+export interface HealthSources {
+  readonly context: Pick<ServerContext, "clock" | "config" | "lifecycle" | "stateMachines">;
+  readonly clients: { readonly address: ServerAddress };
+  readonly unlistedObserver?: { readonly waitingReason: string | null } | undefined;
+  readonly disk: { readonly pendingSyncMs: number };
+  readonly memoryMonitor: { readonly state: MemoryState; getUsageByLimit(): UsageByLimit };
+  /**
+   * Expiration times of this server's certificates, in ms since 1970. Infinity if there is no certificate.
+   */
+  getCertificateExpiries(): CertificateExpiries;
+  /** Returns the progress of the current data load, or null if no data is being loaded. */
+  getLoadProgress(): LoadProgress | null;
+}
+
+export type CertificateExpiries = Readonly<Record<CertificateAudience, number>>;
+
+/**
+ * Identifies the responding server, so that `zabra healthcheck` can verify that it reached the intended
+ * server.
+ */
+export interface HealthIdentity {
+  /** The ID from `myid`, or 0 on a standalone server. */
+  readonly serverId: number;
+  /** The client ports as reported by the `conf` command, or -1 if not configured. */
+  readonly clientPort: number;
+  readonly secureClientPort: number;
+  /** `standalone`, `leader`, `follower`, `observer`, `read-only` or `looking`. */
+  readonly role: string;
+}
+
+/** A disconnect caused by a lease. `cause` names the side that did not respond. */
+export interface LeaseDisconnect {
+  readonly ageMs: number;
+  readonly cause: "quorum" | "client";
+}
+
+/**
+ * The JSON response of /livez and /readyz. `codes` and `reasons` are parallel arrays with one element per
+ * reason. The codes are stable, and the reasons are human-readable.
+ */
+export type HealthResponse = HealthIdentity & {
+  readonly reasons: readonly string[];
+  readonly codes: readonly HealthCode[];
+  /** Present only with the code `no_leader`. See `HealthReason`. */
+  readonly possibleDataLoss?: boolean;
+  /** Present in /readyz after a disconnect caused by a lease. It does not affect readiness. */
+  readonly lastLeaseDisconnect?: LeaseDisconnect;
+} & ({ readonly live: boolean } | { readonly ready: boolean });
+
+/**
+ * Reports whether the process is alive. Liveness does not depend on having a leader. Any response proves that
+ * the event loop is running.
+ */
+export function getLiveness(sources: HealthSources): HealthResponse {
+  const reason = checkLiveness(sources.context.lifecycle.state);
+  return {
+    live: reason === null,
+    ...toReasonFields(reason === null ? [] : [reason]),
+    ...getIdentity(sources),
+  };
+}
+
+/**
+ * Reports whether clients should be routed to this server. Load balancers and Kubernetes stop sending traffic
+ * to a server that is not ready, so the server reports ready unless another server would serve clients
+ * better. The response lists all active health conditions, even if the server is ready.
+ */
+export function getReadiness(sources: HealthSources, isPublic = false): HealthResponse {
+  // Refresh the cached clock, which otherwise holds the time of the last processed event.
+  sources.context.clock.update();
+  let conditions = getHealthReasons(collectHealthInputs(sources, isPublic));
+  const waitingReason = sources.unlistedObserver?.waitingReason;
+  if (waitingReason)
+    conditions = [
+      { code: "synchronising", text: waitingReason },
+      ...conditions.filter(({ code }) => code !== "synchronising"),
+    ];
+  const reasonFields = toReasonFields(conditions);
+  const response = { ready: isReady(reasonFields.codes), ...reasonFields, ...getIdentity(sources) };
+  const { stateMachines, clock } = sources.context;
+  const disconnect = stateMachines.core?.metrics.lastLeaseDisconnect ?? null;
+  if (disconnect === null) return response;
+  const ageMs = Math.round(clock.monotonicMs - disconnect.timeMs);
+  return { ...response, lastLeaseDisconnect: { ageMs, cause: disconnect.cause } };
+}
+
+/** Returns the response to the four-letter command `hlth`. Any client can read it, so it names no files. */
+export function getPublicHealth(sources: HealthSources): HealthResponse & { readonly version: string } {
+  return { ...getReadiness(sources, true), version: getPackageVersion() };
+}
+
+/** Returns the HTTP status for a health response: 200 or 503. */
+export function getHealthStatusCode(response: HealthResponse): 200 | 503 {
+  return isHealthy(response) ? 200 : 503;
+}
+
+/**
+ * Formats a health response as plain text: `ready`, `live`, `not ready` or `not live`, followed by one line
+ * per reason.
+ */
+export function formatHealth(response: HealthResponse): string {
+  const label = "ready" in response ? "ready" : "live";
+  return [isHealthy(response) ? label : `not ${label}`, ...response.reasons, ""].join("\n");
+}
+
+function isHealthy(response: HealthResponse): boolean {
+  return "ready" in response ? response.ready : response.live;
+}
+
+function toReasonFields(
+  conditions: readonly HealthReason[],
+): Pick<HealthResponse, "reasons" | "codes" | "possibleDataLoss"> {
+  const possibleDataLoss = conditions.find(({ code }) => code === "no_leader")?.possibleDataLoss;
+  return {
+    reasons: conditions.map(({ text }) => text),
+    codes: conditions.map(({ code }) => code),
+    ...(possibleDataLoss === undefined ? {} : { possibleDataLoss }),
+  };
+}
+
+function getIdentity({ context, clients }: HealthSources): HealthIdentity {
+  const { port, securePort } = clients.address;
+  return {
+    serverId: Number(context.config.ensemble?.sid ?? 0n),
+    clientPort: port,
+    secureClientPort: securePort,
+    role: getRoleName(context.stateMachines, context.config.ensemble !== null),
+  };
+}
+
+function collectHealthInputs(sources: HealthSources, isPublic: boolean): HealthInputs {
+  const { context, disk, memoryMonitor } = sources;
+  const expiries = sources.getCertificateExpiries();
+  const { config, lifecycle, stateMachines } = context;
+  const { core, peer } = stateMachines;
+  const isLeader = core?.role.kind === "leader";
+  const connectivity = peer?.getConnectivity() ?? null;
+  return {
+    lifecycleState: lifecycle.state,
+    tickTimeMs: config.sessions.tickTimeMs,
+    loadProgress: sources.getLoadProgress(),
+    connectivity:
+      isPublic && connectivity?.state === "looking" && typeof connectivity.corruption === "string"
+        ? { ...connectivity, corruption: "this server's data is corrupt, so it does not vote" }
+        : connectivity,
+    uncommittedMs: core?.uncommittedMs ?? 0,
+    pendingFsyncMs: disk.pendingSyncMs,
+    memoryLevel: memoryMonitor.state.level,
+    isReadOnly: core?.role.kind === "readOnly",
+    isServingClients: !isLeader || config.ensemble?.leaderServes !== false,
+    expiredCertificates: certificateAudiences.filter((audience) => expiries[audience] <= wallMs()),
+  };
+}
