@@ -78,11 +78,19 @@ export async function hasLogs(dir: string): Promise<boolean> {
  * dataDir, or the given directory itself. Returns null if there is no server data.
  */
 export async function findDataDir(path: string): Promise<string | null> {
-  const names = await readdir(path).catch((error: unknown) => {
-    throw createFileError(`cannot read ${path}`, error);
+  const names = await listNames(path);
+  if (!names.includes("version-2"))
+    return names.some((name) => (parseSnapshotName(name) ?? parseLogName(name)) !== null) ? path : null;
+  const dir = join(path, "version-2");
+  // A dangling symlink must not pass for an empty directory.
+  await listNames(dir);
+  return dir;
+}
+
+function listNames(dir: string): Promise<string[]> {
+  return readdir(dir).catch((error: unknown) => {
+    throw createFileError(`cannot read ${dir}`, error);
   });
-  if (names.includes("version-2")) return join(path, "version-2");
-  return names.some((name) => parseSnapshotName(name) !== null || parseLogName(name) !== null) ? path : null;
 }
 
 /**

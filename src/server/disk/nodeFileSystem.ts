@@ -50,8 +50,8 @@ const maxConcurrentStats = 64;
 /**
  * Returns the files in a directory with their sizes; see `FileSystem.list`. Skips a data file that a
  * concurrent purge deleted, once a second listing confirms the deletion. Rejects if `stat` fails for a data
- * file that is still listed. A dangling symlink to a log or snapshot is listed with size 0, so that it causes
- * an error only when the file is needed.
+ * file that is still listed. A log or snapshot that is a symlink, but leads to no file, is listed with size
+ * 0, so that it causes an error only when the file is needed.
  */
 export async function listDirectory(
   directory: string,
@@ -65,6 +65,7 @@ export async function listDirectory(
   for (const entry of namedEntries)
     if (needsSizes || !(entry.isFile() || isLinkedHistoryFile(entry))) names.push(entry.name);
     else entries.push({ name: entry.name, size: Number.NaN });
+  const linkedNames = new Set(namedEntries.filter(isLinkedHistoryFile).map(({ name }) => name));
   const missingNames: string[] = [];
   for (let start = 0; start < names.length; start += maxConcurrentStats) {
     const batch = names.slice(start, start + maxConcurrentStats);
@@ -72,6 +73,7 @@ export async function listDirectory(
     for (const [index, entry] of results.entries()) {
       if (entry === "missing") missingNames.push(batch[index]);
       else if (entry !== null) entries.push(entry);
+      else if (linkedNames.has(batch[index])) entries.push({ name: batch[index], size: 0 });
     }
   }
   if (missingNames.length === 0) return entries;
@@ -100,8 +102,12 @@ function createMissingTargetError(path: string): ZabraError {
   );
 }
 
+function isUnresolvable(error: unknown): boolean {
+  return ["ENOENT", "ELOOP", "ENOTDIR"].some((code) => hasErrorCode(error, code));
+}
+
 async function explainOpenError(path: string, error: unknown): Promise<unknown> {
-  const stats = hasErrorCode(error, "ENOENT") ? await lstat(path).catch(() => null) : null;
+  const stats = isUnresolvable(error) ? await lstat(path).catch(() => null) : null;
   return stats?.isSymbolicLink() === true ? createMissingTargetError(path) : error;
 }
 
@@ -129,7 +135,7 @@ async function statEntry(
     return stats.isFile() ? { name, size: stats.size } : null;
   } catch (error) {
     if (!isDataFile(name)) return null;
-    if (hasErrorCode(error, "ENOENT")) return "missing";
+    if (isUnresolvable(error)) return "missing";
     throw new Error(`cannot stat ${path}: ${getErrorMessage(error)}`, {
       cause: error,
     });

@@ -1,8 +1,9 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { createStagingDir, removeAbandonedStagingDirs } from "../../../src/cli/backup/takeBackup.ts";
+import { findDataDir } from "../../../src/cli/storedData/dataDirLoader.ts";
 import { skipUnless } from "../../harness/platform.ts";
 
 describe("removeAbandonedStagingDirs", () => {
@@ -49,5 +50,18 @@ describe("removeAbandonedStagingDirs", () => {
     expect(existsSync(concurrentBackup.path)).to.equal(true);
     concurrentBackup.release();
     currentBackup.release();
+  });
+});
+
+describe("the source of a backup", () => {
+  it("is rejected if version-2 is a dangling symlink, rather than treated as empty", async function () {
+    skipUnless(this, "symlinks");
+    const dir = mkdtempSync(join(tmpdir(), "zabra-unmounted-"));
+    try {
+      symlinkSync(join(dir, "unmounted"), join(dir, "version-2"));
+      expect(await findDataDir(dir).catch(String)).to.match(/cannot read .*version-2/);
+    } finally {
+      rmSync(dir, { recursive: true });
+    }
   });
 });

@@ -107,10 +107,15 @@ describe("listDirectory", () => {
     expect(await getErrorMessage(nodeFileSystem.open(join(dir, "log.1"), "r"))).to.match(
       /log\.1 is listed in its directory.*mount or restore/,
     );
-    rmSync(join(dir, "log.1"));
-    symlinkSync("log.1", join(dir, "log.1"));
-    expect(await getErrorMessage(listDirectory(dir))).to.match(/cannot stat .*log\.1: ELOOP/);
   });
+
+  for (const target of ["log.1", ".", "snapshot.0/log.1"])
+    it(`lists a log file that is a symlink to ${target}, which is not a file`, async function () {
+      skipUnless(this, "symlinks");
+      rmSync(join(dir, "log.1"));
+      symlinkSync(target, join(dir, "log.1"));
+      expect(await listDirectory(dir)).to.deep.include({ name: "log.1", size: 0 });
+    });
 
   it("ignores a dangling symlink that is not a snapshot or log file", async function () {
     skipUnless(this, "symlinks");
