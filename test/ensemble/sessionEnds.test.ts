@@ -52,6 +52,14 @@ describe("the end of a session", function () {
     expect(killedLine["cause"]).to.match(/^the client dropped its connection/);
   });
 
+  it("is blamed on the server if the server was paused", async () => {
+    const [client] = await openSession(leader, shortTimeoutMs);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, shortTimeoutMs / 2);
+    client.close();
+    const { cause } = await waitForLine(leader, "session expired", client);
+    expect(cause).to.match(/^this server was paused for/);
+  });
+
   it("is logged with the last activity, even after crst", async () => {
     const [client] = await openSession(leader, shortTimeoutMs);
     const connectedAt = Date.now();
@@ -93,6 +101,11 @@ describe("the end of a session", function () {
     await lateClient.connect(shortTimeoutMs, client.sessionId, client.password);
     const rejection = await waitForLine(otherFollower, "session resumption rejected", client);
     expect(rejection).to.include({ cause: "the session has ended" });
+
+    const impostor = await RawClient.open(leader.port);
+    await impostor.connect(shortTimeoutMs, client.sessionId, Buffer.alloc(16));
+    const { cause } = await waitForLine(leader, "session resumption rejected", client);
+    expect(cause).to.equal("the session password is wrong");
   });
 
   it("is not mistaken for an expiry if the client closes the session with xid 0", async () => {
@@ -121,6 +134,14 @@ describe("the end of a session", function () {
     }
     const maxLineCount = 200 + (Date.now() - startMs) / 500 + 1;
     expect(findLines(otherFollower, "session disconnected").length).to.be.within(100, maxLineCount);
+  });
+
+  it("is traced to a member that has stopped", async () => {
+    const [client, address] = await openSession(follower, shortTimeoutMs);
+    await follower.stop();
+    expect(await waitForLine(follower, "session disconnected", client)).to.include({ address });
+    const { cause } = await waitForLine(leader, "session expired", client);
+    expect(cause).to.include(`lost contact with member ${follower.sid}`);
   });
 
   it("is logged for a local session that an election ends", async () => {

@@ -185,7 +185,7 @@ function listSessions(
   const result =
     isCacheValid && offset > 0 && endOffset <= maxCachedSessions
       ? cachedResult
-      : findSessions(filter, isLocalOnly, core);
+      : findSessions(filter, isLocalOnly, context);
   // Cache the result for pagination, so that only the console's first query scans all sessions.
   searchCache.last = { ...result, ids: result.ids.slice(0, maxCachedSessions) };
   const sessions = result.ids.slice(offset, endOffset).filter((id) => isSessionOpen(id, core));
@@ -236,7 +236,11 @@ function toEndedRow(session: EndedSession): SessionRow {
   };
 }
 
-function findSessions(filter: string, isLocalOnly: boolean, core: ZooKeeperServer): SessionSearchResult {
+function findSessions(
+  filter: string,
+  isLocalOnly: boolean,
+  { core, history }: QueryContext,
+): SessionSearchResult {
   const connectionsBySessionId = new Map<bigint, ClientConnection>();
   for (const connection of core.connections)
     if (connection.session !== null) connectionsBySessionId.set(connection.sessionId, connection);
@@ -245,7 +249,9 @@ function findSessions(filter: string, isLocalOnly: boolean, core: ZooKeeperServe
   if (allIds.length <= maxSortedSessions) allIds.sort((a, b) => (a < b ? -1 : 1));
   const matchesFilter = (id: bigint): boolean =>
     formatHex(id).includes(filter) ||
-    formatClientAddress(connectionsBySessionId.get(id))?.includes(filter) === true;
+    formatClientAddress(connectionsBySessionId.get(id) ?? history.findLastConnection(id))?.includes(
+      filter,
+    ) === true;
   const ids = filter === "" ? allIds : allIds.filter(matchesFilter);
   return { core, filter, isLocalOnly, ids, matchCount: ids.length, total: allIds.length };
 }
@@ -254,22 +260,26 @@ function isSessionOpen(sessionId: bigint, { timeouts, sessions }: ZooKeeperServe
   return timeouts.has(sessionId) || sessions.get(sessionId) !== undefined;
 }
 
-function formatClientAddress(connection: ClientConnection | undefined | null): string | undefined {
+function formatClientAddress(
+  connection: Pick<ClientConnection, "origin"> | undefined | null,
+): string | undefined {
   return connection === undefined || connection === null
     ? undefined
     : `${connection.origin.remoteAddress}:${connection.origin.remotePort}`;
 }
 
-function toSessionRow(id: bigint, { core, ownSessionId, timelines }: QueryContext): SessionRow {
+function toSessionRow(id: bigint, { core, ownSessionId, timelines, history }: QueryContext): SessionRow {
   const connection = core.sessions.get(id)?.connection ?? null;
   const ephemerals = core.tree.getEphemeralCount(id);
   const isOwn = id === ownSessionId;
   if (connection === null) {
     const timeoutMs = core.timeouts.get(id) ?? timelines.get(id)?.timeoutMs ?? 0;
     const viaServerId = getSessionLearnerId(id, core);
+    const last = viaServerId === null ? history.findLastConnection(id) : undefined;
     return {
       id: formatHex(id),
       state: "away",
+      ...(last === undefined ? {} : { address: formatOrigin(last.origin), heardAt: last.lastActivityAt }),
       ...(viaServerId === null ? {} : { via: viaServerId }),
       timeoutMs,
       ephemerals,

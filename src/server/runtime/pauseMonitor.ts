@@ -52,6 +52,7 @@ const minPollIntervalMs = 50;
 const maxPollIntervalMs = 250;
 /** Stalls shorter than this are normal and cannot cause sessions to expire. */
 const minStallMs = 100;
+const maxRetainedStalls = 32;
 
 /**
  * Detects event-loop stalls caused by a long task, garbage collection or a suspended machine. Input that
@@ -63,6 +64,7 @@ export class StallDetector {
   #lastPollMs = 0;
   /** The longest interval between polls since the last call to `takeStallMs`. */
   #longestGapMs = 0;
+  #recentStalls: { readonly endMs: number; readonly durationMs: number }[] = [];
 
   /**
    * Polls about eight times per tick. Shorter stalls may go undetected, which is harmless because a session
@@ -88,8 +90,23 @@ export class StallDetector {
 
   #poll(): void {
     const nowMs = monotonicMs();
-    this.#longestGapMs = Math.max(this.#longestGapMs, nowMs - this.#lastPollMs);
+    const gapMs = nowMs - this.#lastPollMs;
+    this.#longestGapMs = Math.max(this.#longestGapMs, gapMs);
     this.#lastPollMs = nowMs;
+    if (gapMs - this.#pollIntervalMs < minStallMs) return;
+    this.#recentStalls = [...this.#recentStalls, { endMs: nowMs, durationMs: gapMs }].slice(
+      -maxRetainedStalls,
+    );
+  }
+
+  /** Returns an upper bound on the longest stall that ended in the last `periodMs`, or 0 if there was none. */
+  getRecentStallMs(periodMs: number): number {
+    if (this.#timer !== null) this.#poll();
+    const startMs = monotonicMs() - periodMs;
+    return Math.max(
+      0,
+      ...this.#recentStalls.map(({ endMs, durationMs }) => (endMs < startMs ? 0 : durationMs)),
+    );
   }
 
   /**

@@ -1,6 +1,7 @@
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import type { Clock } from "../../core/clock.ts";
 import type { LogMessage } from "../../core/logMessage.ts";
+import { formatSeconds } from "../../core/metrics/healthChecks.ts";
 import {
   DisconnectReason,
   type ClientConnection,
@@ -19,13 +20,6 @@ const maxDisconnectedSessions = 100_000;
 /** Maximum number of expired sessions that are retained, and of sessions that ended in another way. */
 const maxEndedSessions = 5000;
 
-/** Reasons that need no log line of their own, because another line reports the event. */
-const unloggedReasons: ReadonlySet<string> = new Set([
-  DisconnectReason.sessionClosed,
-  DisconnectReason.roleEnded,
-  DisconnectReason.serverStopping,
-]);
-
 /** A session's last connection to this server. Times are in ms since the Unix epoch. */
 export interface LastConnection {
   readonly origin: ConnectionOrigin;
@@ -38,6 +32,8 @@ export interface LastConnection {
   readonly disconnectReason: string | null;
   /** Whether the client had asked to close the session. */
   readonly isClosing: boolean;
+  /** How long this server was paused shortly before `endedAt`, or 0 if not long enough to lose the client. */
+  readonly serverPauseMs: number;
 }
 
 /** What this server knows about the end of a session. */
@@ -47,8 +43,12 @@ export interface EndedSession {
   readonly at: number;
   /** `unknown` means that the session ended while this server was not serving. */
   readonly outcome: "expired" | "closed" | "unknown";
-  /** The ID of the session's last member. Only the leader knows it, unless an election has intervened. */
+  /** The ID of the session's last member, if this server knows it. */
   readonly memberId: number | null;
+  /** How long the leader had not heard from that member, if that explains the expiry. */
+  readonly memberSilenceMs?: number;
+  /** Whether `connection` is known to be the session's last connection to any member. */
+  readonly isLastMember: boolean;
   readonly connection: LastConnection | null;
 }
 
@@ -62,15 +62,27 @@ export class SessionHistory implements SessionEndListener {
   /** Null on a standalone server. */
   readonly #serverId: number | null;
   readonly #getCore: () => ZooKeeperServer | null;
+  readonly #getRecentStallMs: (periodMs: number) => number;
   readonly #disconnected = new LargeMap<bigint, LastConnection>();
   readonly #expired = new LargeMap<bigint, EndedSession>();
   readonly #otherwiseEnded = new LargeMap<bigint, EndedSession>();
   readonly #bucketByMessage = new Map<string, LogTokenBucket>();
 
-  constructor(log: Log, sid: bigint | null, getCore: () => ZooKeeperServer | null) {
+  constructor(
+    log: Log,
+    sid: bigint | null,
+    getCore: () => ZooKeeperServer | null,
+    getRecentStallMs: (periodMs: number) => number,
+  ) {
     this.#log = log;
     this.#serverId = sid === null ? null : Number(sid);
     this.#getCore = getCore;
+    this.#getRecentStallMs = getRecentStallMs;
+  }
+
+  /** Returns the last connection of a session that is still open, but no longer connected to this server. */
+  findLastConnection(sessionId: bigint): LastConnection | undefined {
+    return this.#disconnected.get(sessionId);
   }
 
   find(sessionId: bigint): EndedSession | undefined {
@@ -106,29 +118,32 @@ export class SessionHistory implements SessionEndListener {
     if (core === null) return;
     if (reason === DisconnectReason.sessionRejected)
       return this.#logLimited(core, "session resumption rejected", () => ({
-        // The session ID is set only if the password was correct.
-        ...(sessionId === 0n ? {} : { session: formatHex(sessionId) }),
+        session: formatHex(connection.requestedSessionId),
         address: formatOrigin(origin),
+        // The session ID is set only if the password was correct.
         cause: sessionId === 0n ? "the session password is wrong" : "the session has ended",
       }));
     if (connection.session === null || this.find(sessionId) !== undefined) return;
     const isOpen = reason === DisconnectReason.sessionClosed;
-    const lastConnection = captureConnection(connection, isOpen ? null : reason, core.clock);
+    const lastConnection = this.#captureConnection(connection, isOpen ? null : reason, core.clock);
     addBounded(this.#disconnected, sessionId, lastConnection, maxDisconnectedSessions);
-    if (!lastConnection.isClosing && !unloggedReasons.has(reason))
+    if (!lastConnection.isClosing && !isOpen)
       this.#logLimited(core, "session disconnected", () => ({
         session: formatHex(sessionId),
         ...toConnectionFields(lastConnection),
       }));
   }
 
-  onExpire({ id, owner }: Session<ClientConnection>): LogMessage["details"] {
+  onExpire({ id, owner, timeoutMs }: Session<ClientConnection>): LogMessage["details"] {
     const core = this.#getCore();
     if (core === null) return {};
     const learnerId = getLearnerId(owner);
     const connection = learnerId === null ? this.#getLastConnection(core, id) : null;
     const memberId = learnerId ?? (owner === null ? null : this.#serverId);
-    return toEndFields(this.#recordEnd(core, { id, outcome: "expired", memberId, connection }));
+    const memberSilenceMs =
+      owner !== null && "lastReceivedMs" in owner ? core.clock.monotonicMs - Number(owner.lastReceivedMs) : 0;
+    const silence = memberSilenceMs > timeoutMs / 2 ? { memberSilenceMs } : {};
+    return toEndFields(this.#recordEnd(core, { id, outcome: "expired", memberId, connection, ...silence }));
   }
 
   onClose(id: bigint, cxid: number): void {
@@ -137,7 +152,8 @@ export class SessionHistory implements SessionEndListener {
     const connection = this.#getLastConnection(core, id);
     if (this.isExpiry(id, cxid)) {
       if (core.leaderWrites !== null) return;
-      const session = this.#recordEnd(core, { id, outcome: "expired", memberId: null, connection });
+      const memberId = connection?.disconnectReason === null ? this.#serverId : null;
+      const session = this.#recordEnd(core, { id, outcome: "expired", memberId, connection });
       if (connection !== null) this.#log.info(toEndFields(session), "last connection of an expired session");
     } else if (connection?.isClosing === true) {
       const session = this.#recordEnd(core, { id, outcome: "closed", memberId: this.#serverId, connection });
@@ -159,12 +175,31 @@ export class SessionHistory implements SessionEndListener {
 
   #getLastConnection({ sessions, clock }: ZooKeeperServer, sessionId: bigint): LastConnection | null {
     const connection = sessions.get(sessionId)?.connection ?? null;
-    if (connection !== null) return captureConnection(connection, null, clock);
+    if (connection !== null) return this.#captureConnection(connection, null, clock);
     return this.#disconnected.get(sessionId) ?? null;
   }
 
-  #recordEnd({ clock }: ZooKeeperServer, fields: Omit<EndedSession, "at">): EndedSession {
-    const session = { ...fields, at: clock.wallMs };
+  #captureConnection(
+    connection: ClientConnection,
+    disconnectReason: string | null,
+    clock: Clock,
+  ): LastConnection {
+    const timeoutMs = connection.sessionTimeoutMs;
+    const stallMs = this.#getRecentStallMs(timeoutMs);
+    return {
+      origin: connection.origin,
+      timeoutMs,
+      lastActivityAt: getLastActivityAt(connection, clock),
+      endedAt: clock.wallMs,
+      disconnectReason,
+      isClosing: connection.phase === "closing",
+      // A client pings after a third of its timeout, and gives up after two thirds.
+      serverPauseMs: stallMs > timeoutMs / 3 ? stallMs : 0,
+    };
+  }
+
+  #recordEnd({ clock }: ZooKeeperServer, fields: Omit<EndedSession, "at" | "isLastMember">): EndedSession {
+    const session = { ...fields, at: clock.wallMs, isLastMember: fields.memberId === this.#serverId };
     const { id, outcome } = session;
     this.#disconnected.delete(id);
     this.#expired.delete(id);
@@ -188,21 +223,6 @@ export function getLearnerId(owner: object | null): number | null {
 /** Returns when a client connected or last got a response, whichever is later, in ms since the Unix epoch. */
 export function getLastActivityAt({ stats, acceptedMs }: ClientConnection, clock: Clock): number {
   return clock.wallMs - Math.max(0, clock.monotonicMs - Math.max(stats.lastActivityMs, acceptedMs));
-}
-
-function captureConnection(
-  connection: ClientConnection,
-  disconnectReason: string | null,
-  clock: Clock,
-): LastConnection {
-  return {
-    origin: connection.origin,
-    timeoutMs: connection.sessionTimeoutMs,
-    lastActivityAt: getLastActivityAt(connection, clock),
-    endedAt: clock.wallMs,
-    disconnectReason,
-    isClosing: connection.phase === "closing",
-  };
 }
 
 function addBounded<Value extends object>(
@@ -230,23 +250,35 @@ export function describeConnection({ disconnectReason }: LastConnection): string
 }
 
 /** Explains why a session ended, as far as this server can tell. */
-export function describeEndCause({ at, outcome, memberId, connection }: EndedSession): string {
+export function describeEndCause(session: EndedSession): string {
+  const { at, outcome, memberId, memberSilenceMs, connection } = session;
   if (outcome === "closed") return "the client closed the session";
+  if (connection !== null && connection.serverPauseMs > 0)
+    return `this server was paused for ${formatSeconds(connection.serverPauseMs)}, and did not answer the client`;
   if (outcome === "unknown") return "the session ended while this server was not serving clients";
+  if (memberSilenceMs !== undefined)
+    return (
+      `the leader lost contact with member ${memberId} about ${formatSeconds(memberSilenceMs)} ago, and the ` +
+      "client did not reconnect in time"
+    );
   if (connection === null)
-    return memberId === null
-      ? "the client sent nothing for the session timeout, and this server has no record of its connection"
-      : `the client sent nothing for the session timeout; member ${memberId} logs its last connection`;
+    return (
+      "no activity of the client reached the leader for the session timeout; search the " +
+      `${memberId === null ? "logs of the other members" : `log of member ${memberId}`} for its last connection`
+    );
   const { disconnectReason, endedAt, lastActivityAt, timeoutMs } = connection;
   const idleMs = endedAt - lastActivityAt;
   if (at - endedAt > 2 * timeoutMs)
     return "this connection ended long before the session, so the client may have used another member since";
   if (disconnectReason === DisconnectReason.clientDisconnected)
-    return "the client dropped its connection without closing the session, as when its process exits";
+    return (
+      "the client dropped its connection without closing the session, as when its process exits" +
+      (session.isLastMember ? "" : " or it moves to another member")
+    );
   // A healthy client sends a packet at least three times per timeout.
   if (idleMs > timeoutMs / 2)
     return (
-      `the connection was open, but idle for ${Math.round(idleMs / 100) / 10} s, as when the client is ` +
+      `the connection was open, but idle for ${formatSeconds(idleMs)}, as when the client is ` +
       "paused or the network drops its packets"
     );
   return disconnectReason === null
@@ -259,6 +291,7 @@ function toConnectionFields(connection: LastConnection): Record<string, string> 
     address: formatOrigin(connection.origin),
     connection: describeConnection(connection),
     lastActivity: new Date(connection.lastActivityAt).toISOString(),
+    ...(connection.serverPauseMs === 0 ? {} : { serverPause: formatSeconds(connection.serverPauseMs) }),
   };
 }
 

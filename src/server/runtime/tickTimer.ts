@@ -48,6 +48,11 @@ export class TickTimer {
     this.#stallDetector.stop();
   }
 
+  /** See `StallDetector.getRecentStallMs`. */
+  getRecentStallMs(periodMs: number): number {
+    return this.#stallDetector.getRecentStallMs(periodMs);
+  }
+
   /**
    * Called at the end of each event-loop iteration. Re-arms the timer if the next deadline has moved earlier.
    */

@@ -132,6 +132,8 @@ export class ClientConnection implements Watcher, Expirable {
   session: Session<ClientConnection> | null = null;
   /** The session ID, or 0 before the handshake. */
   sessionId = 0n;
+  /** The session that the client asked to resume, even if its password was wrong. */
+  requestedSessionId = 0n;
   sessionTimeoutMs = 0;
   /**
    * Whether the ConnectRequest included the read-only byte. If so, the ConnectResponse must include it too.

@@ -178,6 +178,7 @@ export class ConnectHandler {
     if (isForeignSession || (role.kind === "readOnly" && timeouts.has(sessionId)))
       return connections.close(connection, globalSessionRejectedReason);
     this.#server.metrics.counters.connectionRevalidateCount.add(1);
+    connection.requestedSessionId = sessionId;
     const previous = sessions.get(sessionId)?.connection ?? null;
     if (previous !== null) connections.close(previous, "client reconnected");
     if (!isPasswordValid(password, generateSessionPassword(sessionId)))
