@@ -312,7 +312,7 @@ export const commands = {
     options: {
       du: createFlagOption("list the largest subtrees with their bytes and znodes"),
       path: { ...createStringOption("<path>", "with --du, the subtree to measure"), defaultText: "/" },
-      depth: { ...createIntegerOption("with --du, the number of levels to list", 1), defaultText: "3" },
+      depth: { ...createIntegerOption("with --du, the number of levels to list", 1), defaultText: "10" },
       count: { ...createIntegerOption("with --du, the number of subtrees to list", 1), defaultText: "20" },
       json: jsonOption,
       help: helpOption,

@@ -123,10 +123,10 @@ export async function diagnoseConfig(file: string, defines: readonly string[]): 
   }
   if (loadedConfig !== null && dataDiagnosis.lockOwner === null && hasOwnVolumes(loadedConfig.config))
     findings.push(...(await checkPorts(loadedConfig.config)));
-  if (loadedConfig !== null && !findings.some(({ weight }) => weight === "refused"))
-    findings.push(...(await checkQuorum(loadedConfig.config, dataDiagnosis.lockOwner !== null)));
-  if (loadedConfig?.config.ensemble === null && dataDiagnosis.lockOwner !== null)
-    findings.push(...(await checkRunningServer(loadedConfig.config)));
+  if (loadedConfig !== null)
+    findings.push(
+      ...(await checkMembersAndHealth(loadedConfig.config, dataDiagnosis.lockOwner !== null, findings)),
+    );
   const { dryRun } = dataDiagnosis;
   if (loadedConfig !== null && dryRun !== null && dryRun.error === null)
     findings.push(...checkMembership(loadedConfig.config, dryRun.tree));
@@ -135,6 +135,18 @@ export async function diagnoseConfig(file: string, defines: readonly string[]): 
     findings: [...addScalingFinding(findings, location.dataDir), ...dataFindings],
     location,
   };
+}
+
+/** @param earlierFindings The findings about the configuration, which a running server may not use. */
+async function checkMembersAndHealth(
+  config: ServerConfig,
+  isRunning: boolean,
+  earlierFindings: readonly Finding[],
+): Promise<Finding[]> {
+  if (config.ensemble === null) return isRunning ? checkRunningServer(config) : [];
+  if (!earlierFindings.some(({ weight }) => weight === "refused")) return checkQuorum(config, isRunning);
+  // The invalid setting may also prevent connections to the other members.
+  return isRunning ? checkQuorum(config, true).catch(() => checkRunningServer(config)) : [];
 }
 
 /** Returns false if the volumes may be a copy, whose member list has the ports of the original servers. */
@@ -213,7 +225,7 @@ function errorToFinding(error: Error, args: string): Finding {
     kind: isZabraError ? getFindingKind(error) : "configuration",
     weight: "refused",
     cause: isZabraError ? error.reason : error.message,
-    loss: "none, because the server exits before loading any data",
+    loss: "none, because a server that starts now exits before loading any data",
     next: { type: "fixConfig", hint, args, hasPodHint: isZabraError && error.hasPodHint === true },
   };
 }

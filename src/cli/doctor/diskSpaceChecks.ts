@@ -83,7 +83,11 @@ export async function checkDiskSpace(
       kind: "volume",
       weight: freeSpace.inodes === 0 || freeSpace.bytes < minFreeBytes ? "refused" : "todo",
       cause: `the volume containing ${dir} ${shortageDescription}`,
-      loss: "no acknowledged writes are lost, but the server cannot serve while the volume is full",
+      loss:
+        "no acknowledged writes are lost, but the server cannot serve while the volume is full" +
+        (location.isMember
+          ? ". A member whose process is still running rejoins on its own once there is space"
+          : ""),
       next: isPurgeWorthwhile
         ? {
             type: "shell",

@@ -2,9 +2,8 @@ import { parseConnectString } from "../../client/connectString.ts";
 import { createLinkFactory } from "../../client/node/linkFactory.ts";
 import type { TlsOptions } from "../../client/node/tls.ts";
 import { FULL_VERSION, ZOOKEEPER_VERSION } from "../../core/metrics/apacheVersion.ts";
-import type { HealthReason } from "../../core/metrics/healthChecks.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
-import { parseHealthResponse } from "../health/healthcheckCommand.ts";
+import { parseHealthResponse, type HealthCondition } from "../health/healthcheckCommand.ts";
 import type { MemberRow } from "./reportFormat.ts";
 
 const responseLimits = { timeoutMs: 5000, timeoutMessage: "timed out", maxBytes: 64 * 1024 };
@@ -12,7 +11,7 @@ const responseLimits = { timeoutMs: 5000, timeoutMessage: "timed out", maxBytes:
 export interface MemberStatus {
   readonly row: MemberRow;
   /** The conditions of /readyz, or null if the server does not report them on its client port. */
-  readonly conditions: readonly HealthReason[] | null;
+  readonly conditions: readonly HealthCondition[] | null;
 }
 
 /**

@@ -159,8 +159,7 @@ export async function checkQuorum(config: ServerConfig, isRunning: boolean): Pro
         ],
   );
   const findings = [...(certificateFinding === null ? [] : [certificateFinding]), ...rejectionFindings];
-  if (!isRunning || findings.some(({ weight }) => weight === "refused")) return findings;
-  return [...findings, ...(await checkRunningServer(config, results))];
+  return isRunning ? [...findings, ...(await checkRunningServer(config, results))] : findings;
 }
 
 /** Reports the conditions that a running server lists in /readyz, or that it does not respond. */
@@ -255,8 +254,8 @@ function getNoLeaderHint({ possibleDataLoss, isCorrupt }: LeaderlessState): stri
   // Without the AdminServer, or on a member that is not itself waiting, the reason is unknown.
   return (
     "run zabra doctor on each member and check its log, because a member that withholds its vote logs " +
-    "the reason and the fix. Otherwise, check that all members have the same server.N lines and " +
-    "quorum.auth.* settings and a unique myid"
+    "the reason and the fix. Otherwise, check the network between the members in both directions, and that " +
+    "all members have the same server.N lines and quorum.auth.* settings and a unique myid"
   );
 }
 

@@ -82,7 +82,7 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
         `start the unreachable servers, or correct their server.N lines: ${remedy.peerList}` +
         (remedy.hasDnsFailure
           ? ". If they are running, restore DNS, or add their names to the hosts file of each member"
-          : "")
+          : ". If they are running, check the network in both directions")
       );
     case "checkDisk":
       return `fix the file permissions, or check for disk errors with ${wording.dmesg}`;

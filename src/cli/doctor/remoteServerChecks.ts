@@ -2,10 +2,9 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import { formatSizeScanPath } from "../../../protocol/records/sizeScan.ts";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { parseConnectString } from "../../client/connectString.ts";
-import { NoNodeError } from "../../client/errors.ts";
+import { NoAuthError, NoNodeError, SessionClosedRequireAuthError } from "../../client/errors.ts";
 import { connect } from "../../client/node/nodeClient.ts";
 import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
-import type { HealthReason } from "../../core/metrics/healthChecks.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
@@ -13,9 +12,10 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
+import type { HealthCondition } from "../health/healthcheckCommand.ts";
 import { setProgress } from "../terminal/progress.ts";
 import { checkHealthConditions } from "./healthChecks.ts";
-import { queryMemberStatus } from "./memberStatus.ts";
+import { queryMemberStatus, type MemberStatus } from "./memberStatus.ts";
 import { configPath, parseMembers } from "./quorumChecks.ts";
 import type { Diagnosis, Finding, MemberRow } from "./reportFormat.ts";
 
@@ -25,6 +25,8 @@ interface QueryResult {
   readonly error: string | null;
   /** The membership that the server reported. Null if the server is standalone or the query failed. */
   readonly members: QuorumConfig | null;
+  /** Whether the server responded, but wants credentials before it reveals the membership. */
+  readonly needsCredentials?: boolean;
   /** False if the server is known to be ZooKeeper or an earlier release. */
   readonly mayReportHealth: boolean;
 }
@@ -58,19 +60,34 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
   );
   const rows = statuses.map(({ row }) => row);
   const findings = [
-    ...results.flatMap((result, i) => checkServer(result, statuses[i].conditions ?? [])),
-    ...checkMembershipAgreement(successfulResults),
+    ...results.flatMap((result, i) => checkServer(result, statuses[i].conditions ?? [], rows)),
+    ...checkMembershipAgreement(
+      successfulResults.filter(({ needsCredentials }) => needsCredentials !== true),
+    ),
+    ...noteSkippedChecks(results, statuses),
     ...checkVersions(rows),
   ];
   const memberCount = Math.max(0, ...successfulResults.map(({ members }) => members?.servers.size ?? 0));
   const membersHint =
-    memberCount > results.length ? `; specify all ${memberCount} members to compare them` : "";
+    memberCount > results.length && findings.every(({ weight }) => weight === "note")
+      ? `; specify all ${memberCount} members to compare them`
+      : "";
   const state = `${successfulResults.length} of ${results.length} servers responding${membersHint}`;
   return { name, findings, state, lockOwner: null, repair: null, members: rows };
 }
 
-function checkServer({ server, error }: QueryResult, conditions: readonly HealthReason[]): Finding[] {
+function checkServer(
+  { server, error }: QueryResult,
+  conditions: readonly HealthCondition[],
+  rows: readonly MemberRow[],
+): Finding[] {
   const findings = checkHealthConditions(conditions);
+  const leader = rows.find(({ role }) => role === "leader");
+  const partitionHint =
+    leader !== undefined && conditions[0]?.code === "no_leader" && conditions[0].text.includes("unresponsive")
+      ? `${leader.address} is the leader, so ${server} is cut off from the other members; check the network ` +
+        "on the quorum and election ports, in both directions"
+      : null;
   if (error === null || conditions.some(({ code }) => code === "clients_not_served"))
     return findings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` }));
   return [
@@ -80,9 +97,38 @@ function checkServer({ server, error }: QueryResult, conditions: readonly Health
       cause: `${server} does not accept clients: ${findings.map(({ cause }) => cause).join("; ") || error}`,
       loss: "none detected, but this server is unavailable to clients",
       next:
+        partitionHint ??
         findings[0]?.next ??
         "run zabra doctor <zoo.cfg> on that server's host, and check the most recent entries in the server log",
     },
+  ];
+}
+
+/** Names the servers that responded, but could not be checked completely. */
+function noteSkippedChecks(results: readonly QueryResult[], statuses: readonly MemberStatus[]): Finding[] {
+  const createNote = (servers: readonly QueryResult[], cause: string, next: string): Finding[] =>
+    servers.length === 0
+      ? []
+      : [
+          {
+            kind: "server",
+            weight: "note",
+            cause: `${servers.map(({ server }) => server).join(", ")}: ${cause}`,
+            loss: "none",
+            next,
+          },
+        ];
+  return [
+    ...createNote(
+      results.filter(({ needsCredentials }) => needsCredentials),
+      "the membership was not checked, because reading it requires authentication",
+      "pass credentials, and list every member in --server",
+    ),
+    ...createNote(
+      results.filter(({ error }, i) => error === null && statuses[i].conditions === null),
+      "memory, disks and certificates were not checked, because their state is not reported at this address",
+      "check the server's log and metrics",
+    ),
   ];
 }
 
@@ -98,7 +144,9 @@ function checkVersions(rows: readonly MemberRow[]): Finding[] {
       kind: "member",
       weight: "note",
       cause: `the members run different software: ${[...new Set(labels)].join("; ")}`,
-      loss: "none, but some guarantees hold only when all members run the current release of Zabra",
+      loss:
+        "none, but some guarantees hold only when all members run the current release of Zabra. Until then, " +
+        "replacing a frozen leader can take syncLimit ticks",
       next: "finish the upgrade one member at a time, with the leader last",
     },
   ];
@@ -150,7 +198,9 @@ async function queryServer(
     }
   } catch (error) {
     const hint = isSpecified ? "" : " (no credentials were sent; to send them, add this server to --server)";
-    return { server, error: getErrorMessage(error) + hint, members: null, mayReportHealth: true };
+    const needsCredentials = error instanceof SessionClosedRequireAuthError || error instanceof NoAuthError;
+    const message = needsCredentials ? null : getErrorMessage(error) + hint;
+    return { server, error: message, members: null, needsCredentials, mayReportHealth: true };
   }
 }
 

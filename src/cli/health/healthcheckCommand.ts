@@ -1,8 +1,9 @@
 import { request as requestHttp, type IncomingMessage } from "node:http";
 import type { SecureContextOptions } from "node:tls";
-import { noLeaderPrefix, type HealthCode, type HealthReason } from "../../core/metrics/healthChecks.ts";
+import { noLeaderPrefix, type HealthCode } from "../../core/metrics/healthChecks.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { LeaseDisconnect } from "../../server/admin/status/health.ts";
+import type { WarningCode } from "../../server/admin/status/healthWarnings.ts";
 import type {
   AdminConfig,
   AdminTlsConfig,
@@ -33,6 +34,12 @@ const timeoutMessage = `timed out after ${responseTimeoutMs} ms; the server is h
 /** Upper bound on the length of a /readyz or `srvr` response. */
 const maxResponseLength = 64 * 1024;
 
+/** A reason or a warning of /readyz. */
+export interface HealthCondition {
+  readonly code: HealthCode | WarningCode;
+  readonly text: string;
+}
+
 /** The result of a health check and the message to print. */
 interface HealthResult {
   readonly isHealthy: boolean;
@@ -41,7 +48,7 @@ interface HealthResult {
   readonly leaderless?: LeaderlessState | undefined;
   readonly lastLeaseDisconnect?: LeaseDisconnect | undefined;
   /** The conditions that the AdminServer reported. */
-  readonly conditions?: readonly HealthReason[];
+  readonly conditions?: readonly HealthCondition[];
   /** Set if the server accepted the connection, but did not respond in time. */
   readonly hasTimedOut?: boolean;
 }
@@ -140,7 +147,9 @@ async function probeServer(command: HealthcheckCommand, config: ServerConfig): P
 
 function describeProbeError(error: unknown): string {
   const text = getErrorCode(error) === "ECONNREFUSED" ? "connection refused" : getErrorMessage(error);
-  return error instanceof ResponseTimeoutError ? text : `${text}. Is the server running?`;
+  return error instanceof ResponseTimeoutError
+    ? text
+    : `${text}. Is the server running? zabra doctor tells whether it waits for its disk`;
 }
 
 /**
@@ -292,7 +301,7 @@ interface HealthResponse {
   readonly isReadOnly: boolean;
   readonly reasons: readonly string[];
   readonly codes: readonly HealthCode[];
-  readonly conditions: readonly HealthReason[];
+  readonly conditions: readonly HealthCondition[];
   readonly role: string;
   /** The version of Zabra, which only `hlth` reports. */
   readonly version: string | null;
@@ -316,6 +325,7 @@ export function parseHealthResponse(body: string): HealthResponse | null {
   const isHealthy = fields.get("ready") ?? fields.get("live");
   const reasons = fields.get("reasons");
   const codes = fields.get("codes");
+  const warnings = fields.get("warnings");
   const possibleDataLoss = fields.get("possibleDataLoss");
   const [serverId, clientPort, secureClientPort] = ["serverId", "clientPort", "secureClientPort"].map(
     (name) => Number(fields.get(name) ?? NaN),
@@ -328,7 +338,12 @@ export function parseHealthResponse(body: string): HealthResponse | null {
     isReadOnly,
     reasons: reasons.map(String),
     codes: knownCodes,
-    conditions: knownCodes.map((code, index) => ({ code, text: String(reasons[index]) })),
+    conditions: [
+      ...knownCodes.map((code, index) => ({ code, text: String(reasons[index]) })),
+      ...(Array.isArray(warnings)
+        ? warnings.map((warning) => ({ code: warning?.code, text: String(warning?.text) }))
+        : []),
+    ],
     role: String(fields.get("role")),
     version: fields.has("version") ? String(fields.get("version")) : null,
     possibleDataLoss: typeof possibleDataLoss === "boolean" ? possibleDataLoss : null,

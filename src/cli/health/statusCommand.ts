@@ -27,6 +27,7 @@ export async function runStatus(
   stderr: NodeJS.WritableStream,
 ): Promise<ExitCode> {
   let hostPort = "";
+  let isMember = false;
   try {
     const { config } = await loadCommandConfig({
       kind: "serve",
@@ -35,6 +36,7 @@ export async function runStatus(
       defines,
       isReadOnly: true,
     });
+    isMember = config.ensemble !== null;
     const address = getClientAddress(config);
     if (address === null)
       throw new ZabraError(`${file}: no client port is configured`, "", { code: "FAILED" });
@@ -55,7 +57,7 @@ export async function runStatus(
       stderr.write(`no response from ${hostPort}: ${timeoutMessage}\n`);
     else
       stderr.write(
-        `no response from ${hostPort}; the server is probably not running: ${describeError(error)}\n`,
+        `no response from ${hostPort}; the server is probably not running: ${describeError(error)}${isMember ? ". A member that waits for its disk closes its ports too; check with zabra doctor" : ""}\n`,
       );
   }
   return ExitCode.UNEXPECTED_ERROR;

@@ -17,7 +17,7 @@ export interface SizeOptions {
   readonly count: number;
 }
 
-export const defaultSizeOptions = { depth: 3, count: 20 } as const;
+export const defaultSizeOptions = { depth: 10, count: 20 } as const;
 
 /** Finds the largest subtrees. Takes znodes in any order, and needs no memory per leaf. */
 export class SubtreeSizes {

@@ -4,13 +4,10 @@ import { isReady, maxUnresponsiveTicks, type LookingConnectivity } from "../../c
 import type { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
-import { getReadiness } from "../../server/admin/status/health.ts";
+import { getReadiness, reconnectGracePeriodMs as gracePeriodMs } from "../../server/admin/status/health.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
 import { isWildcardHost } from "../../server/config/hostNames.ts";
 import type { ElectionStatus, MemberRole, MemberStatus, ServerEvent } from "../messages/feed.ts";
-
-/** Grace period, in ms, before another member is considered unresponsive. */
-const gracePeriodMs = 1500;
 
 /**
  * Reports which other voters a member can reach during leader election. Returns null if the member has a
@@ -106,7 +103,7 @@ const redundantHealthCodes: ReadonlySet<string> = new Set(["no_leader", "read_on
 export function getServerStatus(context: AdminContext, version: string): ServerEvent {
   const { config, stateMachines } = context;
   // As a side effect, `getReadiness` updates the clock.
-  const { reasons, codes } = getReadiness(context.getHealthSources());
+  const { reasons, codes, warnings = [] } = getReadiness(context.getHealthSources());
   const view = context.getView();
   const electionStatus = getElectionStatus(context);
   const { ensemble } = config;
@@ -146,6 +143,8 @@ export function getServerStatus(context: AdminContext, version: string): ServerE
     ...(context.unlistedObserver === undefined ? {} : { guest: context.unlistedObserver.verification }),
     concerns: reasons
       .filter((_, i) => !redundantHealthCodes.has(codes[i]))
+      // The member table already shows the missing voters.
+      .concat(warnings.flatMap(({ code, text }) => (code === "voters_missing" ? [] : [text])))
       .concat(context.unlistedObserver?.verificationProblem ?? []),
   };
 }

@@ -103,7 +103,7 @@ const readinessEffectByCode: Readonly<Record<HealthCode, "out" | "stays" | "writ
   slow_disk: "stays",
   memory_short: "stays",
   read_only: "stays",
-  // Reported for as long as this server is the leader with leaderServes=no.
+  // Reported for as long as this server is the leader with leaderServes=no. See also `isReady`.
   clients_not_served: "writes",
   // Stay ready, because the other members' certificates may have expired too and plaintext clients still
   // work.
@@ -118,7 +118,8 @@ export const healthCodes = Object.keys(readinessEffectByCode);
 /** Returns whether a server with these health conditions should serve clients. */
 export function isReady(codes: readonly HealthCode[]): boolean {
   // A read-only server also reports `no_leader`, but is meant to keep serving clients without a leader.
-  return codes.includes("read_only") || codes.every((code) => readinessEffectByCode[code] !== "out");
+  if (codes.includes("read_only")) return !codes.includes("clients_not_served");
+  return codes.every((code) => readinessEffectByCode[code] !== "out");
 }
 
 /** Returns whether a write would currently succeed. */
@@ -165,7 +166,7 @@ export interface HealthInputs {
   readonly memoryLevel: "enough" | "short" | "full";
   /** Whether the server is in read-only mode because it has no leader. */
   readonly isReadOnly: boolean;
-  /** Whether the server accepts clients. False for a leader with leaderServes=no. */
+  /** Whether the server accepts clients. False with leaderServes=no, or read-only without local sessions. */
   readonly isServingClients: boolean;
   /** The parties (clients, other servers) to which this server presents an expired certificate. */
   readonly expiredCertificates: readonly CertificateAudience[];
@@ -297,17 +298,22 @@ function checkRequestProcessing(inputs: HealthInputs, timeoutMs: number): readon
       text: `transaction log fsync pending for ${formatSeconds(pendingFsyncMs)}`,
     });
   if (uncommittedMs > timeoutMs) reasons.push(createPendingCommitReason(uncommittedMs));
+  // Only the leader rejects writes, because a learner must apply everything that is committed.
+  const isLearner = inputs.connectivity !== null && inputs.connectivity.state !== "leading";
+  const memoryPrefix = `memory is ${memoryLevel === "full" ? "full, so new sessions and" : "low, so"}`;
   if (memoryLevel !== "enough")
     reasons.push({
       code: "memory_short",
-      text:
-        `memory is ${memoryLevel === "full" ? "full, so new sessions and" : "low, so"} writes that grow ` +
-        "the tree are rejected",
+      text: isLearner
+        ? `${memoryPrefix} new watches are rejected; writes that the leader accepts can exhaust this server's memory`
+        : `${memoryPrefix} writes that grow the tree are rejected, as are new watches`,
     });
   if (!isServingClients)
     reasons.push({
       code: "clients_not_served",
-      text: "the leader does not accept clients (leaderServes=no)",
+      text: isReadOnly
+        ? "read-only mode accepts no clients without localSessionsEnabled=true"
+        : "the leader does not accept clients (leaderServes=no)",
     });
   for (const audience of expiredCertificates)
     reasons.push({
@@ -324,7 +330,7 @@ function createPendingCommitReason(pendingMs: number): HealthReason {
   };
 }
 
-function formatUnresponsiveServers(sids: readonly bigint[]): string {
+export function formatUnresponsiveServers(sids: readonly bigint[]): string {
   return `${formatServerList(sids)} ${sids.length === 1 ? "is" : "are"} unresponsive`;
 }
 
@@ -335,6 +341,6 @@ function formatServerList(sids: readonly bigint[]): string {
 }
 
 /** Formats a duration in seconds, with one decimal place below 10 s and as a whole number otherwise. */
-function formatSeconds(durationMs: number): string {
+export function formatSeconds(durationMs: number): string {
   return `${durationMs < 10_000 ? Math.round(durationMs / 100) / 10 : Math.round(durationMs / 1000)} s`;
 }

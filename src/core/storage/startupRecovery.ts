@@ -397,7 +397,10 @@ async function removeEmptyNewestLog(
     newestLog !== undefined && (await getFileSize(fileSystem, `${dirs.logs}/${newestLog.name}`)) === 0;
     newestLog = remainingLogs.at(-1)
   ) {
-    listener.warn(`removing empty log ${dirs.logs}/${newestLog.name}`, { code: "TORN_LOG" });
+    listener.warn(`removing empty log ${dirs.logs}/${newestLog.name}`, {
+      code: "TORN_LOG",
+      dryRunReason: `the server removes the empty log ${dirs.logs}/${newestLog.name} at startup`,
+    });
     await fileSystem.remove(`${dirs.logs}/${newestLog.name}`);
     await fileSystem.syncDirectory(dirs.logs);
     remainingLogs.pop();

@@ -145,7 +145,15 @@ export function buildEnsembleConfig(
   const localServer =
     config.servers.get(myid) ??
     (nonMemberEntry === null ? undefined : parseQuorumServer(myid, nonMemberEntry.value));
-  const peerSettings = readPeerSettings(settings, origin, myid, localServer, isPeerAuthRequired(tls, sasl));
+  const localOrigin =
+    (entries.find(({ key }) => key === `server.${myid}`) ?? nonMemberEntry)?.origin ?? origin;
+  const peerSettings = readPeerSettings(
+    settings,
+    localOrigin,
+    myid,
+    localServer,
+    isPeerAuthRequired(tls, sasl),
+  );
   const initLimit = readTickLimit(settings, "initLimit");
   const syncLimit = readTickLimit(settings, "syncLimit");
   const tickTimeMs = settings.getInt("tickTime");

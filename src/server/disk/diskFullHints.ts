@@ -106,7 +106,7 @@ export function formatDuCommand(dir: string, byFileCount = false): string {
     mountPoint = dirname(mountPoint);
   // The container image has no sudo.
   const sudoPrefix = process.env["ZABRA_STATEFULSET"] ? "" : "sudo ";
-  return `${sudoPrefix}du -xh${byFileCount ? " --inodes" : ""} ${quoteShellArg(mountPoint)} | sort -h | tail`;
+  return `${sudoPrefix}du -xh${byFileCount ? " --inodes" : " -a"} ${quoteShellArg(mountPoint)} | sort -h | tail`;
 }
 
 /** Measures the disk usage of snapshots or logs. Sparse files use less space than their length. */

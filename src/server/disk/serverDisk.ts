@@ -23,6 +23,7 @@ import {
 } from "../../util/errorInspection.ts";
 import { ExitCode, getExitCode } from "../../util/exitCodes.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
+import { minSlowSyncs, type SlowSync } from "../admin/status/healthWarnings.ts";
 import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
 import type { Log } from "../log/logger.ts";
 import type { ServerContext, StateMachines } from "../runtime/context.ts";
@@ -48,6 +49,8 @@ const minMeasureIntervalMs = 5000;
  * snapshots and purges old files.
  */
 export class ServerDisk implements StorageListener {
+  /** The most recent slow log syncs, oldest first. */
+  slowSyncs: readonly SlowSync[] = [];
   readonly storage: ServerStorage;
   /** The file system that holds the data, or null for an in-memory server. */
   readonly fileSystem: FileSystem | null;
@@ -88,7 +91,13 @@ export class ServerDisk implements StorageListener {
         : diskBackend.createStorage(
             config,
             this,
-            (elapsedMs) => diskBackend.recordSyncDuration(elapsedMs, config.disk, stateMachines, log),
+            (elapsedMs) => {
+              diskBackend.recordSyncDuration(elapsedMs, config.disk, stateMachines, log);
+              if (elapsedMs > config.disk.fsyncWarningThresholdMs)
+                this.slowSyncs = [...this.slowSyncs, { timeMs: monotonicMs(), elapsedMs }].slice(
+                  -minSlowSyncs,
+                );
+            },
             () => flusher.canBlockOnSync(),
             this.#openLogs,
           );

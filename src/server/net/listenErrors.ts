@@ -30,7 +30,7 @@ export function createListenError(
   if (isDnsError(code))
     return new ZabraError(
       `${hostSetting}: cannot resolve host name ${host} (${code})`,
-      "correct the host name, or use an IP address of this machine",
+      `${getDnsHint(code)}, or use an IP address of this machine`,
       { cause },
     );
   const details = { code: "FAILED", cause } as const;
@@ -64,7 +64,7 @@ export function createElectionListenError({ host, port, hostSetting }: PortSpec,
   let hint = "";
   if (isDnsError(code)) {
     reason = `cannot resolve host name ${host} (${code})`;
-    hint = "correct the host name";
+    hint = getDnsHint(code);
   } else if (addressUnavailableCodes.has(code)) {
     reason = `${host} is not an address of this machine (${code})`;
     hint =
@@ -88,4 +88,11 @@ export function getSystemErrorCode(error: unknown): string {
   return "code" in error && !(error instanceof ZabraError)
     ? String(error.code)
     : getSystemErrorCode(error.cause);
+}
+
+/** EAI_AGAIN means that no name server has answered, so the name may well be correct. */
+function getDnsHint(code: string): string {
+  return code === "EAI_AGAIN"
+    ? "the DNS server does not respond, so restore DNS or add the name to the hosts file; otherwise, correct the host name"
+    : "correct the host name";
 }

@@ -59,6 +59,19 @@ describe("zabra doctor with an ensemble", function () {
   });
 });
 
+describe("zabra doctor with a server that rejects clients", () => {
+  it("reports the limit, although the server is ready", async () => {
+    const server = await startServer({ config: { maxClientCnxns: 3 } });
+    const clients = [];
+    for (let count = 0; count < 3; count++) clients.push(await RawClient.openSession(server.port));
+    expect(await (await RawClient.open(server.port)).connect()).to.equal(false);
+    for (const client of clients) await client.closeSession();
+    const { findings } = await diagnose(server.connectString);
+    await server.stop();
+    expect(getSingleFinding(findings, "port").cause).to.include("because of maxClientCnxns or maxCnxns");
+  });
+});
+
 describe("the doctor's member table", () => {
   const cases = [
     ["3.8.4-abc, built on 2024", "", "ZooKeeper", "3.8.4"],

@@ -83,8 +83,8 @@ export class MemoryAdmission {
     if (table.contains(path, watcher, mode)) return true;
     this.#rejectionLog.report(
       "watches",
-      `low memory: rejecting new watches (${table.watchCount} currently set). Run the wchs command to ` +
-        "inspect the existing watches, or raise the memory limit: -Xmx if you have set it, otherwise " +
+      `low memory: rejecting new watches (${table.watchCount} currently set). Find their clients with ` +
+        "the AdminServer command top_clients, or raise the memory limit: -Xmx if you have set it, otherwise " +
         "NODE_OPTIONS=--max-old-space-size=<MB> or the memory of the machine or container",
     );
     return false;

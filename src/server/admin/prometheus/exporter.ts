@@ -19,6 +19,7 @@ import type { AdminContext } from "../http/context.ts";
 import { HttpPort } from "../http/httpServer.ts";
 import { HttpRouter, type HttpExchange } from "../http/router.ts";
 import { getReadiness, type CertificateExpiries, type HealthResponse } from "../status/health.ts";
+import { warningCodes } from "../status/healthWarnings.ts";
 import { AdminTls } from "../tls.ts";
 import {
   expositionContentType,
@@ -198,6 +199,12 @@ function* renderHealth(health: HealthResponse, expiries: CertificateExpiries): G
     healthMetrics.healthCode,
     "code",
     healthCodes.map((code) => [code, codes.has(code) ? 1 : 0]),
+  );
+  const activeWarnings = new Set(health.warnings?.map(({ code }) => code));
+  yield formatLabeledSamples(
+    healthMetrics.healthWarning,
+    "code",
+    warningCodes.map((code) => [code, activeWarnings.has(code) ? 1 : 0]),
   );
   const audiences = certificateAudiences.filter((audience) => expiries[audience] !== Infinity);
   if (audiences.length === 0) return;

@@ -18,6 +18,11 @@ export const healthMetrics = {
       "otherwise 0.",
     help: "Health conditions reported by /readyz (1 if active)",
   }),
+  healthWarning: define("gauge", "zabra_health_warning", "zabra", {
+    description:
+      "1 if the [warning](../monitoring/README.md#warnings) in the `code` label is active, otherwise 0.",
+    help: "Warnings reported by /readyz (1 if active)",
+  }),
   repairs: define("gauge", "zabra_repairs", "zabra", {
     description: "Times that this member has repaired its corrupt data. Not reported by a standalone server.",
     help: "Number of times this member has repaired its corrupt data",

@@ -4,6 +4,7 @@ import {
   getHealthReasons,
   isReady,
   type CertificateAudience,
+  type Connectivity,
   type HealthCode,
   type HealthInputs,
   type HealthReason,
@@ -11,18 +12,26 @@ import {
 } from "../../../core/metrics/healthChecks.ts";
 import { getRoleName } from "../../../core/metrics/serverView.ts";
 import type { MemoryState } from "../../../core/requests/limits/lowMemory.ts";
-import { wallMs } from "../../../node/realTime.ts";
+import { monotonicMs, wallMs } from "../../../node/realTime.ts";
 import type { ServerContext } from "../../runtime/context.ts";
 import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import { getPackageVersion } from "../../runtime/productVersion.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";
+import {
+  getHealthWarnings,
+  type ClientRejection,
+  type HealthWarning,
+  type SlowSync,
+} from "./healthWarnings.ts";
 
 /** The components from which server health is computed. Reading them is cheap and has no side effects. */
 export interface HealthSources {
   readonly context: Pick<ServerContext, "clock" | "config" | "lifecycle" | "stateMachines">;
-  readonly clients: { readonly address: ServerAddress };
+  readonly clients: { readonly address: ServerAddress; readonly lastRejection?: ClientRejection | null };
   readonly unlistedObserver?: { readonly waitingReason: string | null } | undefined;
-  readonly disk: { readonly pendingSyncMs: number };
+  readonly disk: { readonly pendingSyncMs: number; readonly slowSyncs?: readonly SlowSync[] };
+  /** Tells when the connection to another member was lost, if it has not voted since. */
+  readonly electionHistory?: { getMsSinceLoss(sid: bigint): number | null };
   readonly memoryMonitor: { readonly state: MemoryState; getUsageByLimit(): UsageByLimit };
   /**
    * Expiration times of this server's certificates, in ms since 1970. Infinity if there is no certificate.
@@ -65,6 +74,8 @@ export type HealthResponse = HealthIdentity & {
   readonly possibleDataLoss?: boolean;
   /** Present in /readyz after a disconnect caused by a lease. It does not affect readiness. */
   readonly lastLeaseDisconnect?: LeaseDisconnect;
+  /** Present in /readyz if there are any. */
+  readonly warnings?: readonly HealthWarning[];
 } & ({ readonly live: boolean } | { readonly ready: boolean });
 
 /**
@@ -88,7 +99,8 @@ export function getLiveness(sources: HealthSources): HealthResponse {
 export function getReadiness(sources: HealthSources, isPublic = false): HealthResponse {
   // Refresh the cached clock, which otherwise holds the time of the last processed event.
   sources.context.clock.update();
-  let conditions = getHealthReasons(collectHealthInputs(sources, isPublic));
+  const inputs = collectHealthInputs(sources, isPublic);
+  let conditions = getHealthReasons(inputs);
   const waitingReason = sources.unlistedObserver?.waitingReason;
   if (waitingReason)
     conditions = [
@@ -96,8 +108,21 @@ export function getReadiness(sources: HealthSources, isPublic = false): HealthRe
       ...conditions.filter(({ code }) => code !== "synchronising"),
     ];
   const reasonFields = toReasonFields(conditions);
-  const response = { ready: isReady(reasonFields.codes), ...reasonFields, ...getIdentity(sources) };
   const { stateMachines, clock } = sources.context;
+  const warnings = getHealthWarnings({
+    monotonicMs: monotonicMs(),
+    wallMs: wallMs(),
+    lastRejection: sources.clients.lastRejection ?? null,
+    slowSyncs: sources.disk.slowSyncs ?? [],
+    connectivity: inputs.connectivity,
+    certificateExpiries: sources.getCertificateExpiries(),
+  });
+  const response = {
+    ready: isReady(reasonFields.codes),
+    ...reasonFields,
+    ...getIdentity(sources),
+    ...(warnings.length === 0 ? {} : { warnings }),
+  };
   const disconnect = stateMachines.core?.metrics.lastLeaseDisconnect ?? null;
   if (disconnect === null) return response;
   const ageMs = Math.round(clock.monotonicMs - disconnect.timeMs);
@@ -152,22 +177,45 @@ function collectHealthInputs(sources: HealthSources, isPublic: boolean): HealthI
   const { context, disk, memoryMonitor } = sources;
   const expiries = sources.getCertificateExpiries();
   const { config, lifecycle, stateMachines } = context;
-  const { core, peer } = stateMachines;
+  const { core } = stateMachines;
+  const isReadOnly = core?.role.kind === "readOnly";
   const isLeader = core?.role.kind === "leader";
-  const connectivity = peer?.getConnectivity() ?? null;
   return {
     lifecycleState: lifecycle.state,
     tickTimeMs: config.sessions.tickTimeMs,
     loadProgress: sources.getLoadProgress(),
-    connectivity:
-      isPublic && connectivity?.state === "looking" && typeof connectivity.corruption === "string"
-        ? { ...connectivity, corruption: "this server's data is corrupt, so it does not vote" }
-        : connectivity,
+    connectivity: getConnectivity(sources, isPublic),
     uncommittedMs: core?.uncommittedMs ?? 0,
     pendingFsyncMs: disk.pendingSyncMs,
     memoryLevel: memoryMonitor.state.level,
-    isReadOnly: core?.role.kind === "readOnly",
-    isServingClients: !isLeader || config.ensemble?.leaderServes !== false,
+    isReadOnly,
+    isServingClients: isReadOnly
+      ? core.localSessions !== null
+      : !isLeader || config.ensemble?.leaderServes !== false,
     expiredCertificates: certificateAudiences.filter((audience) => expiries[audience] <= wallMs()),
+  };
+}
+
+/** Time for which an election connection may be down before its voter counts as unresponsive. */
+export const reconnectGracePeriodMs = 1500;
+
+function getConnectivity(
+  { context, electionHistory }: HealthSources,
+  isPublic: boolean,
+): Connectivity | null {
+  const { peer } = context.stateMachines;
+  const connectivity = peer?.getConnectivity() ?? null;
+  if (peer === null || connectivity?.state !== "looking") return connectivity;
+  // The peer knows which voters have not responded in this election, but not which have gone down since.
+  const lostSids = [...peer.config.votingMembers].filter(
+    (sid) => (electionHistory?.getMsSinceLoss(sid) ?? 0) > reconnectGracePeriodMs,
+  );
+  const isCorruptionHidden = isPublic && typeof connectivity.corruption === "string";
+  return {
+    ...connectivity,
+    unresponsiveSids: [...new Set([...connectivity.unresponsiveSids, ...lostSids])].sort((a, b) =>
+      Number(a - b),
+    ),
+    ...(isCorruptionHidden ? { corruption: "this server's data is corrupt, so it does not vote" } : {}),
   };
 }

@@ -96,6 +96,8 @@ export class DescriptorReserve {
   readonly #isEnsembleMember: boolean;
   readonly #readLimit: () => number | null;
   readonly #logLimiter = new LogRateLimiter();
+  /** Called for each client that `canAcceptClient` rejects, with the open file limit. */
+  onClientRejected: (limit: number) => void = () => undefined;
   #limit: number | null = null;
   #limitReadAtMs = -Infinity;
 
@@ -117,11 +119,12 @@ export class DescriptorReserve {
       computeReserve(limit, maxStorageDescriptors) +
       (this.#isEnsembleMember ? computeReserve(limit, maxPeerDescriptors) : 0);
     if (fd < limit - reservedCount) return true;
+    this.onClientRejected(limit);
     this.#warn(
       "clients",
       `too many open files: ${fd} of ${limit} are in use and the rest are reserved for the server; ` +
         "rejecting new clients. Raise the limit (ulimit -n, or LimitNOFILE= in a systemd unit), or limit " +
-        "clients with maxClientCnxns and maxCnxns",
+        "clients with maxClientCnxns and maxCnxns. To find a leak, use the AdminServer command top_clients",
     );
     return false;
   }

@@ -148,10 +148,10 @@ describe("the health check", () => {
 
   it("reports memory_short if memory is low or full", () => {
     expect(formatReasons({ memoryLevel: "short" })).to.deep.equal([
-      "memory_short: memory is low, so writes that grow the tree are rejected",
+      "memory_short: memory is low, so writes that grow the tree are rejected, as are new watches",
     ]);
     expect(formatReasons({ memoryLevel: "full" })).to.deep.equal([
-      "memory_short: memory is full, so new sessions and writes that grow the tree are rejected",
+      "memory_short: memory is full, so new sessions and writes that grow the tree are rejected, as are new watches",
     ]);
   });
 
@@ -185,6 +185,7 @@ describe("the health check", () => {
     ]);
     expect(isReady([])).to.equal(true);
     expect(isReady(["memory_short", "no_quorum"])).to.equal(false);
+    expect(isReady(["no_leader", "read_only", "clients_not_served"])).to.equal(false);
     // Without a leader, a server in read-only mode still serves reads.
     expect(isReady(["no_leader", "read_only"])).to.equal(true);
     expect(codes.filter((code) => canAcceptWrites([code]))).to.deep.equal([

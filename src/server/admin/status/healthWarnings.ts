@@ -1,0 +1,85 @@
+import {
+  certificateAudiences,
+  formatUnresponsiveServers,
+  type CertificateAudience,
+  type Connectivity,
+} from "../../../core/metrics/healthChecks.ts";
+
+/** Stable identifiers for problems that affect neither readiness nor whether a write succeeds. */
+export const warningCodes = [
+  "clients_rejected",
+  "slow_fsyncs",
+  "voters_missing",
+  "certificate_expiring",
+] as const;
+export type WarningCode = (typeof warningCodes)[number];
+
+export interface HealthWarning {
+  readonly code: WarningCode;
+  /** Any client can read this text, so it names no files and no addresses. */
+  readonly text: string;
+}
+
+/** A client connection that the server closed because of a limit. */
+export interface ClientRejection {
+  /** On the monotonic clock. */
+  readonly timeMs: number;
+  readonly limit: string;
+}
+
+/** A log sync that exceeded `fsync.warningthresholdms`. */
+export interface SlowSync {
+  /** On the monotonic clock. */
+  readonly timeMs: number;
+  readonly elapsedMs: number;
+}
+
+export interface WarningInputs {
+  readonly monotonicMs: number;
+  readonly wallMs: number;
+  readonly lastRejection: ClientRejection | null;
+  /** The last `minSlowSyncs` slow syncs, oldest first. */
+  readonly slowSyncs: readonly SlowSync[];
+  readonly connectivity: Connectivity | null;
+  readonly certificateExpiries: Readonly<Record<CertificateAudience, number>>;
+}
+
+/** How long an event causes a warning. */
+const recentMs = 60_000;
+/** Fewer slow syncs than this are a hiccup rather than a slow disk. */
+export const minSlowSyncs = 3;
+/** The same period as in the alert ZooKeeperCertificateEnds. */
+const certificateWarningMs = 14 * 86_400_000;
+
+export function getHealthWarnings(inputs: WarningInputs): HealthWarning[] {
+  const { monotonicMs, wallMs, lastRejection, slowSyncs, connectivity, certificateExpiries } = inputs;
+  const formatAge = (timeMs: number): string => `${Math.round((monotonicMs - timeMs) / 1000)} s ago`;
+  const warnings: HealthWarning[] = [];
+  if (lastRejection !== null && monotonicMs - lastRejection.timeMs < recentMs)
+    warnings.push({
+      code: "clients_rejected",
+      text: `a new client was rejected ${formatAge(lastRejection.timeMs)} because of ${lastRejection.limit}`,
+    });
+  if (slowSyncs.length >= minSlowSyncs && monotonicMs - slowSyncs[0].timeMs < recentMs) {
+    const { timeMs, elapsedMs } = slowSyncs[slowSyncs.length - 1];
+    warnings.push({
+      code: "slow_fsyncs",
+      text: `the disk of the transaction log is slow: an fsync took ${Math.round(elapsedMs)} ms, ${formatAge(timeMs)}`,
+    });
+  }
+  if (
+    connectivity?.state === "leading" &&
+    connectivity.isEstablished &&
+    connectivity.unresponsiveSids.length > 0
+  )
+    warnings.push({ code: "voters_missing", text: formatUnresponsiveServers(connectivity.unresponsiveSids) });
+  for (const audience of certificateAudiences) {
+    const expiryMs = certificateExpiries[audience];
+    if (expiryMs > wallMs && expiryMs - wallMs < certificateWarningMs)
+      warnings.push({
+        code: "certificate_expiring",
+        text: `the certificate that the running server presents to ${audience} expires at ${new Date(expiryMs).toISOString()}`,
+      });
+  }
+  return warnings;
+}

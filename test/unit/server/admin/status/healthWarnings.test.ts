@@ -1,0 +1,50 @@
+import { expect } from "chai";
+import {
+  getHealthWarnings,
+  type WarningInputs,
+} from "../../../../../src/server/admin/status/healthWarnings.ts";
+
+const dayMs = 86_400_000;
+const healthyInputs: WarningInputs = {
+  monotonicMs: 100_000,
+  wallMs: 0,
+  lastRejection: { timeMs: 0, limit: "maxCnxns" },
+  slowSyncs: [10_000, 98_000, 99_000].map((timeMs) => ({ timeMs, elapsedMs: 1300 })),
+  connectivity: {
+    state: "leading",
+    isEstablished: true,
+    durationMs: 0,
+    quorumIdleMs: 0,
+    unresponsiveSids: [],
+  },
+  certificateExpiries: { clients: 15 * dayMs, "other servers": Infinity },
+};
+
+describe("getHealthWarnings", () => {
+  it("ignores old events, isolated slow fsyncs and a distant expiry", () => {
+    expect(getHealthWarnings(healthyInputs)).to.deep.equal([]);
+  });
+
+  it("reports recent rejections, repeated slow fsyncs, missing voters and an expiring certificate", () => {
+    const warnings = getHealthWarnings({
+      monotonicMs: 100_000,
+      wallMs: 2 * dayMs,
+      lastRejection: { timeMs: 95_000, limit: "maxCnxns" },
+      slowSyncs: [97_000, 98_000, 99_000].map((timeMs) => ({ timeMs, elapsedMs: 1300 })),
+      connectivity: {
+        state: "leading",
+        isEstablished: true,
+        durationMs: 0,
+        quorumIdleMs: 0,
+        unresponsiveSids: [2n],
+      },
+      certificateExpiries: healthyInputs.certificateExpiries,
+    });
+    expect(warnings.map(({ text }) => text)).to.deep.equal([
+      "a new client was rejected 5 s ago because of maxCnxns",
+      "the disk of the transaction log is slow: an fsync took 1300 ms, 1 s ago",
+      "server 2 is unresponsive",
+      "the certificate that the running server presents to clients expires at 1970-01-16T00:00:00.000Z",
+    ]);
+  });
+});
