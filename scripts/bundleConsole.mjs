@@ -1,4 +1,4 @@
-// Builds the web console into dist/console: index.html, console.js, console.css and client.js.
+// Builds the web console into dist/console: index.html, console.js, charts.js, console.css and client.js.
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -11,8 +11,8 @@ const outputDir = join(root, "dist", "console");
 const clientModule = join(root, "src/client/browser/browserClient.ts");
 
 /**
- * Bundles a module and its dependencies into one file for browsers, and returns the paths of the bundled
- * modules.
+ * Bundles a module and its dependencies for browsers, and returns the paths of the bundled modules. The
+ * output is `file`, unless `outputOptions` names a directory.
  */
 async function bundleForBrowser(entry, file, outputOptions) {
   const bundle = await rolldown({
@@ -67,8 +67,8 @@ export async function buildConsole() {
     // The console bundles only the parts of the client that it uses, so browsers do not download the rest.
     ...(await bundleForBrowser(
       join(sourceDir, "main.tsx"),
-      join(outputDir, "console.js"),
-      minifiedOutputOptions,
+      undefined,
+      { ...minifiedOutputOptions, codeSplitting: true, dir: outputDir, entryFileNames: "console.js", chunkFileNames: "charts.js" },
     )),
   ];
 }

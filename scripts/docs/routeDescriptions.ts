@@ -21,6 +21,7 @@ export const metricsRoutes: RouteDescriptions = {
 export const consoleRoutes: RouteDescriptions = {
   "/": ["GET", "The console page. It moves to `/console` if `admin.commandURL` is `/`."],
   "/console.js": ["GET", "The console's script."],
+  "/charts.js": ["GET", "The console's chart library."],
   "/console.css": ["GET", "The console's style sheet."],
   "/client.js": ["GET", "The browser client as a JavaScript module, which pages from any origin may import."],
   "/place.json": ["GET", "JSON that describes the console's environment, such as `isReadOnly`."],

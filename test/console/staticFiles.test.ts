@@ -11,6 +11,7 @@ describe("the console's static file handler", () => {
     for (const [path, contentType] of [
       ["/", "text/html"],
       ["/console.js", "text/javascript"],
+      ["/charts.js", "text/javascript"],
       ["/console.css", "text/css"],
       ["/client.js", "text/javascript"],
     ]) {

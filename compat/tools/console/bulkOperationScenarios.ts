@@ -261,7 +261,7 @@ export const bulkOperationScenarios: readonly Scenario[] = [
           .waitFor();
         await pressButton(page, "Select");
         const getButtonNames = () => page.getByRole("main").getByRole("button").allInnerTexts();
-        const expected = "Export selected…,Clear selection,Search…,Export…,Deselect";
+        const expected = "Export selected…,Clear selection,Search…,Sizes…,Export…,Deselect";
         await pollUntil(getButtonNames, (currentNames) => currentNames.join() === expected);
         const webSocketClient = await connect(`${server.url.replace("http", "ws")}zk`);
         await rejects(webSocketClient.set("/wall", "other"), NotReadOnlyError);

@@ -16,6 +16,7 @@ interface StaticFile {
 const contentTypes: Readonly<Record<string, string>> = {
   "index.html": "text/html; charset=utf-8",
   "console.js": "text/javascript; charset=utf-8",
+  "charts.js": "text/javascript; charset=utf-8",
   "console.css": "text/css; charset=utf-8",
   "client.js": "text/javascript; charset=utf-8",
 };

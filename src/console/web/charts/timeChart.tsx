@@ -1,7 +1,7 @@
-import { useSignal } from "@preact/signals";
+import { signal, useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import uPlot from "uplot";
+import type uPlot from "uplot";
 import { formatMs } from "../format.ts";
 import { getTextScale } from "../virtualRows.ts";
 import { findIsolatedPoints, type TimeAxis } from "./samples.ts";
@@ -34,6 +34,16 @@ interface TimeChartProps {
   readonly onSelect: (timestamp: number) => void;
 }
 
+/** The chart library is a fifth of the console's code, so it is downloaded when the first chart is shown. */
+const chartLibrary = signal<typeof uPlot | "loading" | "failed">("loading");
+
+function loadChartLibrary(): void {
+  import("uplot").then(
+    (module) => (chartLibrary.value = module.default),
+    () => (chartLibrary.value = "failed"),
+  );
+}
+
 /** A time series chart. On hover, the legend shows the values under the pointer. Clicking selects a time. */
 export function TimeChart(props: TimeChartProps): JSX.Element {
   const { title, lines, formatValue, axis, selectedTime, electionTimes, onSelect } = props;
@@ -42,10 +52,12 @@ export function TimeChart(props: TimeChartProps): JSX.Element {
   const hoveredBucket = useSignal<number | null>(null);
   const textScale = useSignal(getTextScale());
   const getBucketTime = (bucketIndex: number): number => axis.start + bucketIndex * axis.stepMs;
+  const Plot = chartLibrary.value;
+  useEffect(loadChartLibrary, []);
   useEffect(() => {
     const { current: container } = containerRef;
-    if (container === null) return undefined;
-    const plot = new uPlot(
+    if (container === null || typeof Plot === "string") return undefined;
+    const plot = new Plot(
       buildPlotOptions({ lines, formatValue }, (timestamp) => (hoveredBucket.value = timestamp)),
       [[], ...lines.map(() => [])],
       container,
@@ -63,7 +75,7 @@ export function TimeChart(props: TimeChartProps): JSX.Element {
       plot.destroy();
     };
     // Canvas text does not scale with the font size, so recreate the chart when the scale changes.
-  }, [textScale.value]);
+  }, [Plot, textScale.value]);
   useEffect(() => {
     const times = Array.from(
       { length: axis.bucketCount },
@@ -74,7 +86,7 @@ export function TimeChart(props: TimeChartProps): JSX.Element {
       ...electionTimes.map((timestamp) => createMarker("chart-election", timestamp, axis)),
       ...(selectedTime === null ? [] : [createMarker("chart-moment", selectedTime, axis)]),
     );
-  }, [lines, textScale.value]);
+  }, [Plot, lines, textScale.value]);
   const bucketIndex = hoveredBucket.value;
   const formatLegendValue = (value: number | null = null): string =>
     value === null ? "–" : formatValue(value);
@@ -94,6 +106,7 @@ export function TimeChart(props: TimeChartProps): JSX.Element {
           ))}
         </dl>
       </figcaption>
+      {Plot === "failed" && <p class="faint">The chart could not be loaded. Reload the page.</p>}
       <div
         ref={containerRef}
         class="chart-place"
