@@ -176,9 +176,22 @@ export async function checkRunningServer(
     ),
     ...checkLeaseDisconnect(lastLeaseDisconnect),
     ...(leaderless === undefined || config.ensemble === null
-      ? []
+      ? noteUnreachablePeers(peerResults)
       : [createNoLeaderFinding(leaderless, peerResults)]),
   ];
+}
+
+/** Reports the members that a server with a leader cannot reach. */
+function noteUnreachablePeers(results: readonly PeerProbeResult[]): Finding[] {
+  return results
+    .filter(({ error, isRejected }) => error !== null && !isRejected)
+    .map(({ sid, address, error }) => ({
+      kind: "member",
+      weight: "note",
+      cause: `the election port of server ${sid} at ${address} is unreachable: ${error}`,
+      loss: "none, but the ensemble may tolerate fewer failures",
+      next: `run zabra doctor <zoo.cfg> on the host of server ${sid}, and check the network`,
+    }));
 }
 
 /** How long a disconnect caused by a lease is reported. */
@@ -224,7 +237,8 @@ export function createNoLeaderFinding(state: LeaderlessState, results: readonly 
     cause: `the server is running without a leader: ${detail}${dnsDetail}`,
     loss: possibleDataLoss
       ? "unknown, because acknowledged writes may exist only in the missing or corrupt data"
-      : "none detected, but clients cannot write until a leader is elected",
+      : "none detected, but the clients of this server cannot write until it has a leader" +
+        (unreachablePeers.length > 1 ? ". The unreachable members may still have a quorum" : ""),
     next:
       unreachablePeers.length > 0
         ? {

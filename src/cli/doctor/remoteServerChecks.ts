@@ -99,7 +99,10 @@ function checkServer(
       next:
         partitionHint ??
         findings[0]?.next ??
-        "run zabra doctor <zoo.cfg> on that server's host, and check the most recent entries in the server log",
+        (/ECONNRESET|EPIPE/.test(error)
+          ? "the server closes new connections, so it may have reached a connection limit or require TLS; "
+          : "") +
+          "run zabra doctor <zoo.cfg> on that server's host, and check the most recent entries in the server log",
     },
   ];
 }

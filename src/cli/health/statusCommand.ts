@@ -6,6 +6,7 @@ import { describeConnectError } from "../../server/net/addresses.ts";
 import { openClientStores } from "../../server/net/clientTlsStores.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage, isError } from "../../util/errorInspection.ts";
+import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
@@ -55,6 +56,11 @@ export async function runStatus(
     if (error instanceof ZabraError) stderr.write(`zabra: ${error.message}\n`);
     else if (error instanceof ResponseTimeoutError)
       stderr.write(`no response from ${hostPort}: ${timeoutMessage}\n`);
+    else if (hasErrorCode(error, "ECONNRESET") || hasErrorCode(error, "EPIPE"))
+      stderr.write(
+        `no response from ${hostPort}: the connection was accepted and then closed, as when the server has ` +
+          "reached a connection limit or rejects the TLS handshake; run zabra doctor <zoo.cfg>\n",
+      );
     else
       stderr.write(
         `no response from ${hostPort}; the server is probably not running: ${describeError(error)}${isMember ? ". A member that waits for its disk closes its ports too; check with zabra doctor" : ""}\n`,

@@ -140,7 +140,7 @@ export function formatOpenPortsWarning(
       ? `${quorumPort} and ${electionPort}`
       : `${quorumPort}, ${electionPort} and ${observerMasterPort}`;
   return (
-    `ports ${ports} of server.${myid} are reachable from other machines, and anyone who connects can ` +
+    `ports ${ports} of server.${myid} may be reachable from other machines, and anyone who connects can ` +
     "act as a member because neither certificates (sslQuorum) nor SASL authentication " +
     "(quorum.auth.serverRequireSasl) is required. Set up a firewall that allows only ensemble members"
   );

@@ -90,7 +90,7 @@ describe("authentication between servers", () => {
   });
 
   const exposedPortsWarning =
-    /ports 2 and 3 of server\.1 are reachable from other machines.*neither certificates .* nor SASL authentication/;
+    /ports 2 and 3 of server\.1 may be reachable from other machines.*neither certificates .* nor SASL authentication/;
   for (const [text, shouldWarn] of [
     ["", true],
     ["sslQuorum=true\nportUnification=true", true],
