@@ -46,7 +46,7 @@ describe("a server whose transaction log is on an unmounted disk", () => {
     const startupError: unknown = await startServer({ dataDir }).catch((error: unknown) => error);
     expect(startupError).to.be.an("error").with.property("exitCode", 3);
     expect(String(startupError)).to.include(
-      `${join(versionDir, "log.1")} is listed in its directory but does not exist`,
+      `${join(versionDir, "log.1")} is listed in its directory but leads to no file`,
     );
     expect(await readdir(versionDir)).to.deep.equal(initialFiles);
     await rename(`${mountDir}.unmounted`, mountDir);

@@ -1,9 +1,9 @@
 import { closeSync, constants, existsSync, openSync } from "node:fs";
 import { chmod, copyFile, mkdir, mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { withAbort } from "../../client/abort.ts";
-import { formatSnapshotName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { directoryIdFileName, formatSnapshotName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { hasCompleteLogs } from "../../core/storage/logDirectoryId.ts";
@@ -228,9 +228,20 @@ async function captureFromDataDir(
     snapshots: snapshotDir,
     logs: logs === undefined ? snapshotDir : await resolveDataDir(logs),
   };
+  if (resolve(sourceDirs.logs) !== resolve(snapshotDir) && !(await isLogDirectory(sourceDirs)))
+    throw new ZabraError(
+      `${sourceDirs.logs} contains no transaction logs, so the backup would be missing the latest ` +
+        "transactions; mount the log volume, or correct --logs",
+      `If no client has connected since the last snapshot, pass --logs ${quoteShellArg(source)} to continue`,
+    );
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));
   return { state, completeZxid: state.zxid };
+}
+
+/** Tells a separate log directory from an empty mount point. A member's has an ID before its first log. */
+async function isLogDirectory({ logs }: StorageDirs): Promise<boolean> {
+  return existsSync(join(logs, directoryIdFileName)) || hasLogs(logs);
 }
 
 /** Loads the temporary copy of a server's data. Errors and warnings name the server's directories. */

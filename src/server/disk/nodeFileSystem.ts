@@ -96,7 +96,7 @@ function isLinkedHistoryFile(entry: NamedEntry): boolean {
 /** The error's code is not ENOENT, which would be taken for a concurrent purge. */
 function createMissingTargetError(path: string): ZabraError {
   return new ZabraError(
-    `${path} is listed in its directory but does not exist (ENOENT)`,
+    `${path} is listed in its directory but leads to no file`,
     "if it is a symlink, mount or restore its target",
     { code: "MISSING_FOLDER", file: path },
   );
@@ -173,6 +173,9 @@ export function createFileSystem(canBlock: (() => boolean) | null, warn?: Warnin
           `${getErrorMessage(error)}; retrying the disk operation for up to one minute. Raise the open ` +
             "file limit (ulimit -n)",
         );
+      // Opening a directory for reading would succeed, and only the first read would fail.
+      if (isLog && mode === "r" && (await stat(path).catch(() => null))?.isDirectory() === true)
+        throw createMissingTargetError(path);
       try {
         return new NodeFileHandle(await open(path, mode, onRetry), isLog ? canBlock : null);
       } catch (error) {

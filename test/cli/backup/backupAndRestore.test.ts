@@ -164,6 +164,11 @@ describe("the backup and restore tooling", function () {
     expect(backupWithoutLogs.code).to.equal(2);
     expect(backupWithoutLogs.stderr).to.include("use --logs to specify the dataLogDir from zoo.cfg");
     expect(readdirSync(backupsDir)).to.deep.equal([]);
+    const mountPoint = join(tempDir, "unmounted");
+    mkdirSync(join(mountPoint, "version-2"), { recursive: true });
+    const backupOfEmptyLogs = await runCli("backup", backupsDir, "--from", dataDir, "--logs", mountPoint);
+    expect([backupOfEmptyLogs.code, readdirSync(backupsDir)]).to.deep.equal([2, []]);
+    expect(backupOfEmptyLogs.stderr).to.include("mount the log volume");
     const staleExport = await runCli("export", dataDir);
     expect(staleExport.stderr).to.include("pass it with --logs");
     const backup = await runCli("backup", backupsDir, "--from", dataDir, "--logs", logDir);

@@ -88,7 +88,7 @@ describe("listDirectory", () => {
 
   it("retries stat once if it fails with ENOENT for a listed log file", async () => {
     const message = await getErrorMessage(listDirectory(dir, createFailingOps("ENOENT", 2)));
-    expect(message).to.include(`${join(dir, "log.1")} is listed in its directory but does not exist`);
+    expect(message).to.include(`${join(dir, "log.1")} is listed in its directory but leads to no file`);
     const names = (await listDirectory(dir, createFailingOps("ENOENT", 1)))?.map(({ name }) => name);
     expect(names?.sort()).to.deep.equal(["log.1", "snapshot.0"]);
   });
@@ -115,6 +115,9 @@ describe("listDirectory", () => {
       rmSync(join(dir, "log.1"));
       symlinkSync(target, join(dir, "log.1"));
       expect(await listDirectory(dir)).to.deep.include({ name: "log.1", size: 0 });
+      expect(await getErrorMessage(nodeFileSystem.open(join(dir, "log.1"), "r"))).to.include(
+        "leads to no file",
+      );
     });
 
   it("ignores a dangling symlink that is not a snapshot or log file", async function () {
