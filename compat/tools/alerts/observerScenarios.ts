@@ -89,8 +89,9 @@ const observerRestartLoop: Scenario = async (context) => {
   const observer = await Observer.start(context, await context.startEnsemble());
   const restartRepeatedly = async (): Promise<void> => {
     for (let count = 0; count < 3; count++) {
+      const restartTimeMs = Date.now();
       await observer.restart();
-      await context.waitUntilScraped();
+      await context.waitForNewProcess("zabra-observer", restartTimeMs);
     }
   };
   await context.prove(["ZooKeeperObserverRestarting"], restartRepeatedly, () => undefined);

@@ -86,6 +86,16 @@ export class ScenarioContext {
     );
   }
 
+  /** Waits until Prometheus has scraped a process of the job that started at `timeMs` or later. */
+  async waitForNewProcess(job: Job, timeMs: number): Promise<void> {
+    const series = `process_start_time_seconds{ensemble="${this.#name}", job="${job}"}`;
+    const expression = `${series} >= ${Math.floor(timeMs / 1000)}`;
+    await this.#wait(
+      "the new process is scraped",
+      async () => (await this.prometheus.query(expression)).length > 0,
+    );
+  }
+
   /** Resolves with the names of the alerts that have fired at any time, and that match the labels. */
   async listFiredAlerts(labels: string): Promise<string[]> {
     const expression = `max_over_time(ALERTS{ensemble="${this.#name}", alertstate="firing", ${labels}}[1d])`;
