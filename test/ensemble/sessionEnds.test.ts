@@ -54,10 +54,14 @@ describe("the end of a session", function () {
 
   it("is blamed on the server if the server was paused", async () => {
     const [client] = await openSession(leader, shortTimeoutMs);
+    const pausedAt = Date.now();
+    const reply = client.ping();
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, shortTimeoutMs / 2);
+    await reply;
     client.close();
-    const { cause } = await waitForLine(leader, "session expired", client);
+    const { cause, lastActivity } = await waitForLine(leader, "session expired", client);
     expect(cause).to.match(/^this server was paused for/);
+    expect(Date.parse(String(lastActivity))).to.be.below(pausedAt + shortTimeoutMs / 4);
   });
 
   it("is logged with the last activity, even after crst", async () => {
@@ -141,7 +145,7 @@ describe("the end of a session", function () {
     await follower.stop();
     expect(await waitForLine(follower, "session disconnected", client)).to.include({ address });
     const { cause } = await waitForLine(leader, "session expired", client);
-    expect(cause).to.include(`lost contact with member ${follower.sid}`);
+    expect(cause).to.include(`log of member ${follower.sid}`).and.include("lost contact");
   });
 
   it("is logged for a local session that an election ends", async () => {

@@ -12,7 +12,7 @@ function createOutageAdvice(next: string): Advice {
   return { kind: "server", weight: "todo", loss: noWrites, next };
 }
 
-/** Has every health code and warning, so that the doctor cannot call a server healthy that /readyz does not. */
+/** Has every health code and warning, so that the doctor cannot miss a problem that /readyz reports. */
 const adviceByCode: Readonly<Record<HealthCondition["code"], Advice>> = {
   starting: createOutageAdvice("wait for the server to start"),
   loading: createOutageAdvice("wait until the data is loaded"),

@@ -3,6 +3,7 @@ import { basename, dirname, join } from "node:path";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
+import { isReady } from "../../core/metrics/healthChecks.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
@@ -169,6 +170,8 @@ export async function checkRunningServer(
 ): Promise<Finding[]> {
   const { leaderless, lastLeaseDisconnect, conditions, hasTimedOut, message } = await checkHealth(config);
   if (hasTimedOut === true) return [createUnresponsiveFinding(message)];
+  const codes = conditions?.map(({ code }) => code) ?? [];
+  const servesReads = codes.includes("read_only") && isReady(codes);
   return [
     ...checkHealthConditions(
       conditions,
@@ -177,7 +180,12 @@ export async function checkRunningServer(
     ...checkLeaseDisconnect(lastLeaseDisconnect),
     ...(leaderless === undefined || config.ensemble === null
       ? noteUnreachablePeers(peerResults)
-      : [createNoLeaderFinding(leaderless, peerResults)]),
+      : [
+          {
+            ...createNoLeaderFinding(leaderless, peerResults),
+            weight: servesReads ? "todo" : "refused",
+          } as const,
+        ]),
   ];
 }
 

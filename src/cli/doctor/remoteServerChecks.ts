@@ -4,11 +4,13 @@ import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { parseConnectString } from "../../client/connectString.ts";
 import { NoAuthError, NoNodeError, SessionClosedRequireAuthError } from "../../client/errors.ts";
 import { connect } from "../../client/node/nodeClient.ts";
+import { getConnectFailure } from "../../client/session/connectErrors.ts";
 import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
+import { isReady } from "../../core/metrics/healthChecks.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
-import { getErrorMessage } from "../../util/errorInspection.ts";
+import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
@@ -27,6 +29,8 @@ interface QueryResult {
   readonly members: QuorumConfig | null;
   /** Whether the server responded, but wants credentials before it reveals the membership. */
   readonly needsCredentials?: boolean;
+  /** Whether the server accepted the connection and then reset it. */
+  readonly wasReset?: boolean;
   /** False if the server is known to be ZooKeeper or an earlier release. */
   readonly mayReportHealth: boolean;
 }
@@ -77,7 +81,7 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
 }
 
 function checkServer(
-  { server, error }: QueryResult,
+  { server, error, wasReset }: QueryResult,
   conditions: readonly HealthCondition[],
   rows: readonly MemberRow[],
 ): Finding[] {
@@ -88,7 +92,9 @@ function checkServer(
       ? `${leader.address} is the leader, so ${server} is cut off from the other members; check the network ` +
         "on the quorum and election ports, in both directions"
       : null;
-  if (error === null || conditions.some(({ code }) => code === "clients_not_served"))
+  const codes = conditions.map(({ code }) => code);
+  // A leader with leaderServes=no is meant to reject clients.
+  if (error === null || (codes.includes("clients_not_served") && isReady(codes)))
     return findings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` }));
   return [
     {
@@ -99,7 +105,7 @@ function checkServer(
       next:
         partitionHint ??
         findings[0]?.next ??
-        (/ECONNRESET|EPIPE/.test(error)
+        (wasReset === true
           ? "the server closes new connections, so it may have reached a connection limit or require TLS; "
           : "") +
           "run zabra doctor <zoo.cfg> on that server's host, and check the most recent entries in the server log",
@@ -203,7 +209,9 @@ async function queryServer(
     const hint = isSpecified ? "" : " (no credentials were sent; to send them, add this server to --server)";
     const needsCredentials = error instanceof SessionClosedRequireAuthError || error instanceof NoAuthError;
     const message = needsCredentials ? null : getErrorMessage(error) + hint;
-    return { server, error: message, members: null, needsCredentials, mayReportHealth: true };
+    const reasons = getConnectFailure(error)?.reasons ?? [];
+    const wasReset = reasons.some((reason) => ["ECONNRESET", "EPIPE"].includes(getErrorCode(reason) ?? ""));
+    return { server, error: message, members: null, needsCredentials, wasReset, mayReportHealth: true };
   }
 }
 

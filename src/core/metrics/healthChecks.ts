@@ -116,10 +116,10 @@ const readinessEffectByCode: Readonly<Record<HealthCode, "out" | "stays" | "writ
 export const healthCodes = Object.keys(readinessEffectByCode);
 
 /** Returns whether a server with these health conditions should serve clients. */
-export function isReady(codes: readonly HealthCode[]): boolean {
+export function isReady(codes: readonly string[]): boolean {
   // A read-only server also reports `no_leader`, but is meant to keep serving clients without a leader.
   if (codes.includes("read_only")) return !codes.includes("clients_not_served");
-  return codes.every((code) => readinessEffectByCode[code] !== "out");
+  return codes.every((code) => readinessEffectByCode[code as HealthCode] !== "out");
 }
 
 /** Returns whether a write would currently succeed. */

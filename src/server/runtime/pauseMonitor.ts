@@ -54,6 +54,12 @@ const maxPollIntervalMs = 250;
 const minStallMs = 100;
 const maxRetainedStalls = 32;
 
+/** An event-loop stall, on the monotonic clock. The duration is an upper bound. */
+export interface Stall {
+  readonly endMs: number;
+  readonly durationMs: number;
+}
+
 /**
  * Detects event-loop stalls caused by a long task, garbage collection or a suspended machine. Input that
  * arrived during a stall has not been read yet, so clients must not be treated as inactive.
@@ -64,7 +70,7 @@ export class StallDetector {
   #lastPollMs = 0;
   /** The longest interval between polls since the last call to `takeStallMs`. */
   #longestGapMs = 0;
-  #recentStalls: { readonly endMs: number; readonly durationMs: number }[] = [];
+  #recentStalls: readonly Stall[] = [];
 
   /**
    * Polls about eight times per tick. Shorter stalls may go undetected, which is harmless because a session
@@ -99,14 +105,10 @@ export class StallDetector {
     );
   }
 
-  /** Returns an upper bound on the longest stall that ended in the last `periodMs`, or 0 if there was none. */
-  getRecentStallMs(periodMs: number): number {
+  /** Returns the most recent stalls, including one that has only just ended. */
+  getRecentStalls(): readonly Stall[] {
     if (this.#timer !== null) this.#poll();
-    const startMs = monotonicMs() - periodMs;
-    return Math.max(
-      0,
-      ...this.#recentStalls.map(({ endMs, durationMs }) => (endMs < startMs ? 0 : durationMs)),
-    );
+    return this.#recentStalls;
   }
 
   /**

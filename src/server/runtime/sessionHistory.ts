@@ -13,18 +13,24 @@ import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { LargeMap } from "../../util/largeCollections.ts";
 import { LogTokenBucket } from "../../util/logRateLimiter.ts";
 import type { Log } from "../log/logger.ts";
+import type { Stall } from "./pauseMonitor.ts";
 import { formatHostPort } from "./serverAddress.ts";
 
 /** Maximum number of disconnected sessions whose last connection is retained. */
 const maxDisconnectedSessions = 100_000;
 /** Maximum number of expired sessions that are retained, and of sessions that ended in another way. */
 const maxEndedSessions = 5000;
+/** Input that is answered this soon after a stall counts as having arrived during the stall. */
+const backlogMs = 250;
 
 /** A session's last connection to this server. Times are in ms since the Unix epoch. */
 export interface LastConnection {
   readonly origin: ConnectionOrigin;
   readonly timeoutMs: number;
-  /** When this server last answered a request or a ping, or else when the client connected. */
+  /**
+   * When this server last answered a request or a ping, or else when the client connected. Input that waited
+   * for a paused server is dated at the start of the pause.
+   */
   readonly lastActivityAt: number;
   /** When the connection closed or, if it was still open, when the session ended. */
   readonly endedAt: number;
@@ -32,7 +38,7 @@ export interface LastConnection {
   readonly disconnectReason: string | null;
   /** Whether the client had asked to close the session. */
   readonly isClosing: boolean;
-  /** How long this server was paused shortly before `endedAt`, or 0 if not long enough to lose the client. */
+  /** How long this server was paused after `lastActivityAt`, or 0 if not long enough to lose the client. */
   readonly serverPauseMs: number;
 }
 
@@ -45,7 +51,7 @@ export interface EndedSession {
   readonly outcome: "expired" | "closed" | "unknown";
   /** The ID of the session's last member, if this server knows it. */
   readonly memberId: number | null;
-  /** How long the leader had not heard from that member, if that explains the expiry. */
+  /** How long the leader had not heard from that member, if that may explain the expiry. */
   readonly memberSilenceMs?: number;
   /** Whether `connection` is known to be the session's last connection to any member. */
   readonly isLastMember: boolean;
@@ -62,7 +68,7 @@ export class SessionHistory implements SessionEndListener {
   /** Null on a standalone server. */
   readonly #serverId: number | null;
   readonly #getCore: () => ZooKeeperServer | null;
-  readonly #getRecentStallMs: (periodMs: number) => number;
+  readonly #getRecentStalls: () => readonly Stall[];
   readonly #disconnected = new LargeMap<bigint, LastConnection>();
   readonly #expired = new LargeMap<bigint, EndedSession>();
   readonly #otherwiseEnded = new LargeMap<bigint, EndedSession>();
@@ -72,12 +78,12 @@ export class SessionHistory implements SessionEndListener {
     log: Log,
     sid: bigint | null,
     getCore: () => ZooKeeperServer | null,
-    getRecentStallMs: (periodMs: number) => number,
+    getRecentStalls: () => readonly Stall[],
   ) {
     this.#log = log;
     this.#serverId = sid === null ? null : Number(sid);
     this.#getCore = getCore;
-    this.#getRecentStallMs = getRecentStallMs;
+    this.#getRecentStalls = getRecentStalls;
   }
 
   /** Returns the last connection of a session that is still open, but no longer connected to this server. */
@@ -185,16 +191,23 @@ export class SessionHistory implements SessionEndListener {
     clock: Clock,
   ): LastConnection {
     const timeoutMs = connection.sessionTimeoutMs;
-    const stallMs = this.#getRecentStallMs(timeoutMs);
+    const answeredAt = getLastActivityAt(connection, clock);
+    const toWallMs = (monotonicMs: number): number => clock.wallMs - clock.monotonicMs + monotonicMs;
+    // A client pings after a third of its timeout, and gives up after two thirds.
+    const stall = this.#getRecentStalls().find(
+      ({ endMs, durationMs }) =>
+        durationMs > timeoutMs / 3 &&
+        answeredAt <= toWallMs(endMs + backlogMs) &&
+        toWallMs(endMs - durationMs) <= answeredAt + timeoutMs / 2,
+    );
     return {
       origin: connection.origin,
       timeoutMs,
-      lastActivityAt: getLastActivityAt(connection, clock),
+      lastActivityAt: Math.min(answeredAt, stall ? toWallMs(stall.endMs - stall.durationMs) : Infinity),
       endedAt: clock.wallMs,
       disconnectReason,
       isClosing: connection.phase === "closing",
-      // A client pings after a third of its timeout, and gives up after two thirds.
-      serverPauseMs: stallMs > timeoutMs / 3 ? stallMs : 0,
+      serverPauseMs: stall?.durationMs ?? 0,
     };
   }
 
@@ -256,15 +269,13 @@ export function describeEndCause(session: EndedSession): string {
   if (connection !== null && connection.serverPauseMs > 0)
     return `this server was paused for ${formatSeconds(connection.serverPauseMs)}, and did not answer the client`;
   if (outcome === "unknown") return "the session ended while this server was not serving clients";
-  if (memberSilenceMs !== undefined)
-    return (
-      `the leader lost contact with member ${memberId} about ${formatSeconds(memberSilenceMs)} ago, and the ` +
-      "client did not reconnect in time"
-    );
   if (connection === null)
     return (
       "no activity of the client reached the leader for the session timeout; search the " +
-      `${memberId === null ? "logs of the other members" : `log of member ${memberId}`} for its last connection`
+      `${memberId === null ? "logs of the other members" : `log of member ${memberId}`} for its last connection` +
+      (memberSilenceMs === undefined
+        ? ""
+        : `. The leader lost contact with that member about ${formatSeconds(memberSilenceMs)} ago`)
     );
   const { disconnectReason, endedAt, lastActivityAt, timeoutMs } = connection;
   const idleMs = endedAt - lastActivityAt;

@@ -3,7 +3,7 @@ import type { Log } from "../log/logger.ts";
 import type { ServerContext, StateMachines } from "./context.ts";
 import type { FlushScheduler } from "./flushScheduler.ts";
 import type { Lifecycle } from "./lifecycle.ts";
-import { StallDetector } from "./pauseMonitor.ts";
+import { StallDetector, type Stall } from "./pauseMonitor.ts";
 import type { ServerClock } from "./time/clock.ts";
 
 /** Maximum time for which an event-loop stall defers expiry. */
@@ -48,9 +48,8 @@ export class TickTimer {
     this.#stallDetector.stop();
   }
 
-  /** See `StallDetector.getRecentStallMs`. */
-  getRecentStallMs(periodMs: number): number {
-    return this.#stallDetector.getRecentStallMs(periodMs);
+  getRecentStalls(): readonly Stall[] {
+    return this.#stallDetector.getRecentStalls();
   }
 
   /**
