@@ -3,9 +3,16 @@ import { chmod, copyFile, mkdir, mkdtemp, readdir, rm, stat } from "node:fs/prom
 import { hostname } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { withAbort } from "../../client/abort.ts";
-import { directoryIdFileName, formatSnapshotName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import {
+  expectedDirectoryIdFileName,
+  newestLogFileName,
+  parseLogName,
+  formatSnapshotName,
+  parseSnapshotName,
+} from "../../core/storage/fileNames.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
+import { readTextFile } from "../../core/storage/atomicFile.ts";
 import { hasCompleteLogs } from "../../core/storage/logDirectoryId.ts";
 import { classifyTailStrictly, findLastWrittenLog } from "../../core/storage/logReader.ts";
 import { detectCompression } from "../../core/storage/snapshotFormat.ts";
@@ -207,15 +214,12 @@ async function captureFromDataDir(
   signal: AbortSignal,
   onWarning: (message: string) => void,
 ): Promise<CapturedState> {
-  const resolveDataDir = async (path: string): Promise<string> => {
-    const dir = await findDataDir(path);
-    if (dir !== null) return dir;
+  const snapshotDir = await findDataDir(source);
+  if (snapshotDir === null)
     throw new ZabraError(
-      `no server data found in ${path}`,
+      `no server data found in ${source}`,
       "specify the server's dataDir, or an AdminServer URL such as http://127.0.0.1:8080",
     );
-  };
-  const snapshotDir = await resolveDataDir(source);
   // Require transaction logs, except for an observer, which never has a separate dataLogDir and has no log
   // until the first write.
   if (logs === undefined && findObserverDirectory(source) === null && !(await hasLogs(snapshotDir)))
@@ -226,22 +230,31 @@ async function captureFromDataDir(
     );
   const sourceDirs = {
     snapshots: snapshotDir,
-    logs: logs === undefined ? snapshotDir : await resolveDataDir(logs),
+    logs: logs === undefined ? snapshotDir : ((await findDataDir(logs)) ?? logs),
   };
-  if (resolve(sourceDirs.logs) !== resolve(snapshotDir) && !(await isLogDirectory(sourceDirs)))
-    throw new ZabraError(
-      `${sourceDirs.logs} contains no transaction logs, so the backup would be missing the latest ` +
-        "transactions; mount the log volume, or correct --logs",
-      `If no client has connected since the last snapshot, pass --logs ${quoteShellArg(source)} to continue`,
-    );
+  // A member's log directory is identified by its ID instead.
+  const isMember = existsSync(join(snapshotDir, expectedDirectoryIdFileName));
+  if (logs !== undefined && !isMember && !(await hasLogs(sourceDirs.logs))) {
+    const problem = `${sourceDirs.logs} contains no transaction logs`;
+    if (resolve(sourceDirs.logs) === resolve(snapshotDir))
+      onWarning(`${problem}, so the backup lacks any writes since the last snapshot`);
+    else
+      throw new ZabraError(
+        `${problem}, so the backup could be missing the latest transactions; mount the log volume, or ` +
+          "correct --logs",
+        `If no client has connected since the last snapshot, pass --logs ${quoteShellArg(source)} for this run only`,
+      );
+  }
+  const newestLog = (await readTextFile(nodeFileSystem, snapshotDir, newestLogFileName)) ?? "";
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));
+  if (state.zxid < (parseLogName(newestLog) ?? 0n) && !existsSync(join(sourceDirs.logs, newestLog)))
+    throw new ZabraError(
+      `the member's newest log, ${newestLog}, is not in ${sourceDirs.logs}, so the backup would be missing writes`,
+      "mount the member's current dataLogDir volume, or back up another member",
+      { code: "FAILED" },
+    );
   return { state, completeZxid: state.zxid };
-}
-
-/** Tells a separate log directory from an empty mount point. A member's has an ID before its first log. */
-async function isLogDirectory({ logs }: StorageDirs): Promise<boolean> {
-  return existsSync(join(logs, directoryIdFileName)) || hasLogs(logs);
 }
 
 /** Loads the temporary copy of a server's data. Errors and warnings name the server's directories. */

@@ -177,6 +177,17 @@ describe("the backup and restore tooling", function () {
     await splitDirServer.stop();
   });
 
+  it("refuses to back up a member whose newest log is missing, unless its writes are present", async () => {
+    await zk.create("/app");
+    const dataDir = join(tempDir, "data");
+    writeFileSync(join(dataDir, "version-2", "newestLog"), "log.100000007");
+    const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir);
+    expect([code, readdirSync(backupsDir)]).to.deep.equal([1, []]);
+    expect(stderr).to.include("newest log, log.100000007, is not in");
+    writeFileSync(join(dataDir, "version-2", "newestLog"), "log.2");
+    expect((await runCli("backup", backupsDir, "--from", dataDir)).code).to.equal(0);
+  });
+
   it("refuses to back up a server whose log directory has been replaced", async () => {
     const dataDir = join(tempDir, "data");
     writeFileSync(join(dataDir, "version-2", "expectedDirectoryId"), "1");
