@@ -1,10 +1,16 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect } from "chai";
 import { formatHex } from "../../protocol/zxidAndHex.ts";
 import type { SessionsResponse, TransactionsResponse } from "../../src/console/messages/feed.ts";
 import { FeedReader } from "../console/feedReader.ts";
 import { getLoadFactor } from "../harness/loadFactor.ts";
+import { skipUnless } from "../harness/platform.ts";
 import { waitFor } from "../harness/poll.ts";
 import { Op, RawClient } from "../harness/rawClient.ts";
+import { SpawnedServer, writeConfig } from "../harness/spawnedServer.ts";
+import { zabraArgs } from "../harness/zabraCommand.ts";
 import { runFourLetterCommand, TestEnsemble, type TestMember } from "./testEnsemble.ts";
 
 type LogLine = Readonly<Record<string, string | number | undefined>>;
@@ -52,16 +58,46 @@ describe("the end of a session", function () {
     expect(killedLine["cause"]).to.match(/^the client dropped its connection/);
   });
 
-  it("is blamed on the server if the server was paused", async () => {
-    const [client] = await openSession(leader, shortTimeoutMs);
-    const pausedAt = Date.now();
-    const reply = client.ping();
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, shortTimeoutMs / 2);
-    await reply;
-    client.close();
-    const { cause, lastActivity } = await waitForLine(leader, "session expired", client);
-    expect(cause).to.match(/^this server was paused for/);
-    expect(Date.parse(String(lastActivity))).to.be.below(pausedAt + shortTimeoutMs / 4);
+  it("is blamed on the server if its process was suspended", async function () {
+    skipUnless(this, "posix");
+    const dir = mkdtempSync(join(tmpdir(), "zabra-paused-"));
+    const configFile = join(dir, "zoo.cfg");
+    writeConfig(configFile, {
+      dataDir: dir,
+      clientPort: 0,
+      clientPortAddress: "127.0.0.1",
+      tickTime: 100,
+      maxSessionTimeout: 60_000,
+      "admin.enableServer": false,
+    });
+    const server = new SpawnedServer([process.execPath, ...zabraArgs, configFile], {
+      shouldKillOnExit: true,
+    });
+    try {
+      const client = await RawClient.openSession(await server.waitForReadyLine(), shortTimeoutMs);
+      await client.ping();
+      server.child.kill("SIGSTOP");
+      const pausedAt = Date.now();
+      const reply = client.ping();
+      await waitFor("the pause to end", () => Date.now() > pausedAt + shortTimeoutMs / 2, {
+        timeoutMs: Infinity,
+        intervalMs: 10,
+      });
+      server.child.kill("SIGCONT");
+      await reply;
+      client.close();
+      const line = await waitFor(
+        "the expiry",
+        () => server.lines.find((text) => text.includes('"session expired"')),
+        { timeoutMs: Infinity, intervalMs: 20 },
+      );
+      const { cause, lastActivity } = JSON.parse(line) as LogLine;
+      expect(cause).to.match(/^this server was paused for/);
+      expect(Date.parse(String(lastActivity))).to.be.below(pausedAt + shortTimeoutMs / 4);
+    } finally {
+      await server.stop("SIGKILL");
+      rmSync(dir, { recursive: true });
+    }
   });
 
   it("is logged with the last activity, even after crst", async () => {

@@ -44,6 +44,10 @@ export async function runStatus(
     hostPort = formatListenAddress(address);
     const socket = await connectAsClient(config, address);
     const { bytes, error } = await sendFourLetterCommand(socket, "srvr", responseLimits);
+    if (bytes.length === 0 && error === null) {
+      stderr.write(formatClosed(hostPort));
+      return ExitCode.UNEXPECTED_ERROR;
+    }
     if (error !== null) throw error;
     const modeLine = /^Mode: .*$/m.exec(bytes.toString())?.[0];
     if (modeLine !== undefined) {
@@ -57,16 +61,20 @@ export async function runStatus(
     else if (error instanceof ResponseTimeoutError)
       stderr.write(`no response from ${hostPort}: ${timeoutMessage}\n`);
     else if (hasErrorCode(error, "ECONNRESET") || hasErrorCode(error, "EPIPE"))
-      stderr.write(
-        `no response from ${hostPort}: the connection was accepted and then closed, as when the server has ` +
-          "reached a connection limit or rejects the TLS handshake; run zabra doctor <zoo.cfg>\n",
-      );
+      stderr.write(formatClosed(hostPort));
     else
       stderr.write(
         `no response from ${hostPort}; the server is probably not running: ${describeError(error)}${isMember ? ". A member that waits for its disk closes its ports too; check with zabra doctor" : ""}\n`,
       );
   }
   return ExitCode.UNEXPECTED_ERROR;
+}
+
+function formatClosed(hostPort: string): string {
+  return (
+    `no response from ${hostPort}: the connection was accepted and then closed, as when the server has ` +
+    "reached a connection limit or rejects the TLS handshake; run zabra doctor <zoo.cfg>\n"
+  );
 }
 
 /** Returns the server's client address, preferring the non-TLS port, or null if it has no client port. */

@@ -54,9 +54,10 @@ const maxPollIntervalMs = 250;
 const minStallMs = 100;
 const maxRetainedStalls = 32;
 
-/** An event-loop stall, on the monotonic clock. The duration is an upper bound. */
+/** An event-loop stall. The duration is an upper bound. */
 export interface Stall {
-  readonly endMs: number;
+  /** How long ago the stall ended. Not a timestamp, because the server's clock has another origin. */
+  readonly ageMs: number;
   readonly durationMs: number;
 }
 
@@ -70,7 +71,7 @@ export class StallDetector {
   #lastPollMs = 0;
   /** The longest interval between polls since the last call to `takeStallMs`. */
   #longestGapMs = 0;
-  #recentStalls: readonly Stall[] = [];
+  #recentStalls: { readonly endMs: number; readonly durationMs: number }[] = [];
 
   /**
    * Polls about eight times per tick. Shorter stalls may go undetected, which is harmless because a session
@@ -108,7 +109,7 @@ export class StallDetector {
   /** Returns the most recent stalls, including one that has only just ended. */
   getRecentStalls(): readonly Stall[] {
     if (this.#timer !== null) this.#poll();
-    return this.#recentStalls;
+    return this.#recentStalls.map(({ endMs, durationMs }) => ({ ageMs: monotonicMs() - endMs, durationMs }));
   }
 
   /**

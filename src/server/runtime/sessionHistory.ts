@@ -192,18 +192,18 @@ export class SessionHistory implements SessionEndListener {
   ): LastConnection {
     const timeoutMs = connection.sessionTimeoutMs;
     const answeredAt = getLastActivityAt(connection, clock);
-    const toWallMs = (monotonicMs: number): number => clock.wallMs - clock.monotonicMs + monotonicMs;
+    const idleMs = clock.wallMs - answeredAt;
     // A client pings after a third of its timeout, and gives up after two thirds.
     const stall = this.#getRecentStalls().find(
-      ({ endMs, durationMs }) =>
+      ({ ageMs, durationMs }) =>
         durationMs > timeoutMs / 3 &&
-        answeredAt <= toWallMs(endMs + backlogMs) &&
-        toWallMs(endMs - durationMs) <= answeredAt + timeoutMs / 2,
+        idleMs >= ageMs - backlogMs &&
+        idleMs <= ageMs + durationMs + timeoutMs / 2,
     );
     return {
       origin: connection.origin,
       timeoutMs,
-      lastActivityAt: Math.min(answeredAt, stall ? toWallMs(stall.endMs - stall.durationMs) : Infinity),
+      lastActivityAt: Math.min(answeredAt, stall ? clock.wallMs - stall.ageMs - stall.durationMs : Infinity),
       endedAt: clock.wallMs,
       disconnectReason,
       isClosing: connection.phase === "closing",

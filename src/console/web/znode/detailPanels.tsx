@@ -164,7 +164,7 @@ function WatcherList({ path }: { path: string }): JSX.Element | null {
     <DetailRow name="Watched by">
       {formatCount(otherSessionCount, "other session")}
       {missingMemberIds.length > 0 && (
-        <small>Excludes unresponsive servers: {missingMemberIds.join(", ")}</small>
+        <small>Excludes servers that the console cannot reach: {missingMemberIds.join(", ")}</small>
       )}
       {error !== null && <small>As of {formatTime(updatedAt)}</small>}
       {otherWatchers.map(({ session, address, waitsFor: watchType }, i) => (
