@@ -65,11 +65,13 @@ export async function buildConsole() {
   return [
     ...(await bundleForBrowser(clientModule, join(outputDir, "client.js"), minifiedOutputOptions)),
     // The console bundles only the parts of the client that it uses, so browsers do not download the rest.
-    ...(await bundleForBrowser(
-      join(sourceDir, "main.tsx"),
-      undefined,
-      { ...minifiedOutputOptions, codeSplitting: true, dir: outputDir, entryFileNames: "console.js", chunkFileNames: "charts.js" },
-    )),
+    ...(await bundleForBrowser(join(sourceDir, "main.tsx"), undefined, {
+      ...minifiedOutputOptions,
+      codeSplitting: true,
+      dir: outputDir,
+      entryFileNames: "console.js",
+      chunkFileNames: "charts.js",
+    })),
   ];
 }
 

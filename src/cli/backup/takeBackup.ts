@@ -248,9 +248,11 @@ async function captureFromDataDir(
   const newestLog = (await readTextFile(nodeFileSystem, snapshotDir, newestLogFileName)) ?? "";
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));
-  if (state.zxid < (parseLogName(newestLog) ?? 0n) && !existsSync(join(sourceDirs.logs, newestLog)))
+  const newestLogZxid = parseLogName(newestLog);
+  const logNames = await readdir(sourceDirs.logs);
+  if (newestLogZxid !== null && logNames.every((name) => (parseLogName(name) ?? -1n) < newestLogZxid))
     throw new ZabraError(
-      `the member's newest log, ${newestLog}, is not in ${sourceDirs.logs}, so the backup would be missing writes`,
+      `the member's newest log, ${newestLog}, is not in ${sourceDirs.logs}, so the backup could be missing writes`,
       "mount the member's current dataLogDir volume, or back up another member",
       { code: "FAILED" },
     );

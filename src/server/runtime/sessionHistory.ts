@@ -267,7 +267,12 @@ export function describeEndCause(session: EndedSession): string {
   const { at, outcome, memberId, memberSilenceMs, connection } = session;
   if (outcome === "closed") return "the client closed the session";
   if (connection !== null && connection.serverPauseMs > 0)
-    return `this server was paused for ${formatSeconds(connection.serverPauseMs)}, and did not answer the client`;
+    return (
+      `this server was paused for ${formatSeconds(connection.serverPauseMs)} after the client's last activity` +
+      (connection.serverPauseMs < connection.timeoutMs
+        ? "; that is less than the session timeout, so check the client too"
+        : "")
+    );
   if (outcome === "unknown") return "the session ended while this server was not serving clients";
   if (connection === null)
     return (
@@ -280,7 +285,10 @@ export function describeEndCause(session: EndedSession): string {
   const { disconnectReason, endedAt, lastActivityAt, timeoutMs } = connection;
   const idleMs = endedAt - lastActivityAt;
   if (at - endedAt > 2 * timeoutMs)
-    return "this connection ended long before the session, so the client may have used another member since";
+    return (
+      "this server learned of the expiry long after this connection ended, so the client may have used " +
+      "another member since"
+    );
   if (disconnectReason === DisconnectReason.clientDisconnected)
     return (
       "the client dropped its connection without closing the session, as when its process exits" +

@@ -177,7 +177,7 @@ describe("the backup and restore tooling", function () {
     await splitDirServer.stop();
   });
 
-  it("refuses to back up a member whose newest log is missing, unless its writes are present", async () => {
+  it("refuses to back up a member whose newest log is missing", async () => {
     await zk.create("/app");
     const dataDir = join(tempDir, "data");
     writeFileSync(join(dataDir, "version-2", "newestLog"), "log.100000007");
@@ -185,6 +185,8 @@ describe("the backup and restore tooling", function () {
     expect([code, readdirSync(backupsDir)]).to.deep.equal([1, []]);
     expect(stderr).to.include("newest log, log.100000007, is not in");
     writeFileSync(join(dataDir, "version-2", "newestLog"), "log.2");
+    expect((await runCli("backup", backupsDir, "--from", dataDir)).code).to.equal(1);
+    writeFileSync(join(dataDir, "version-2", "newestLog"), "log.1");
     expect((await runCli("backup", backupsDir, "--from", dataDir)).code).to.equal(0);
   });
 
