@@ -1,5 +1,6 @@
 import { define } from "../../core/metrics/metricDefinition.ts";
 import { formatLabeledSamples, formatSingleSample } from "../../server/admin/prometheus/format.ts";
+import { formatStartTime } from "../../server/admin/prometheus/processMetrics.ts";
 import { observerStates, type VerificationStatus } from "./outputFormat.ts";
 
 export const observerMetrics = {
@@ -30,7 +31,7 @@ export function omitZnodeNames(text: string): string {
   return text.replace(/^\w+_per_namespace\w*\{[^\n]*\n/gm, "");
 }
 
-/** Returns the metrics that only the observer has. */
+/** Returns the metrics that only the observer has, and the start time, which reveals its restarts. */
 export function formatMetrics({
   state,
   compared,
@@ -39,6 +40,7 @@ export function formatMetrics({
   outliers,
 }: VerificationStatus): string {
   return [
+    formatStartTime(),
     formatSingleSample(observerMetrics.comparedTotal, compared),
     formatSingleSample(observerMetrics.observerAclsComparedTotal, aclsCompared),
     formatSingleSample(observerMetrics.observerAclsSkippedTotal, aclsSkipped),

@@ -38,6 +38,11 @@ describe("status reporting in zabra observe", function () {
     );
     expect(okLine).to.include({ state: "ok", differ: 0 });
     expect(await scrapeMetrics(startupLine)).to.include('zabra_observer_state{state="ok"} 1');
+    const scrapeStartTime = async () =>
+      /^process_start_time_seconds .+/m.exec(await scrapeMetrics(startupLine))?.[0];
+    expect(await scrapeStartTime())
+      .to.be.a("string")
+      .and.equal(await scrapeStartTime());
     await Promise.all(fixture.ensemble.members.map((member) => member.stop()));
     const disconnectedLine = await observer.waitForLine(({ state }) => state === "disconnected");
     expect(disconnectedLine).not.to.have.property("differ");

@@ -11,6 +11,13 @@ import { processMetrics } from "./metricTable.ts";
 /** Reported for an undefined or unknown limit (java.lang.management.MemoryUsage.getMax). */
 const noLimit = -1;
 
+/** Computed once, because alerts take any change of this value for a restart. */
+const startTimeSeconds = Math.round(wallMs() - monotonicMs()) / 1000;
+
+export function formatStartTime(): string {
+  return formatSingleSample(processMetrics.processStartTimeSeconds, startTimeSeconds);
+}
+
 /**
  * Yields process metrics under the names used by the Prometheus Java client (DefaultExports), with pauses
  * (see `Lines`). Metrics with no Node equivalent are omitted; see spec/metrics.md#jvm for the list.
@@ -19,7 +26,7 @@ export function* renderProcessMetrics(gcMonitor: GcMonitor, usageByLimit: UsageB
   yield* renderDescriptorMetrics();
   const { user, system } = process.cpuUsage();
   yield formatSingleSample(processMetrics.processCpuSecondsTotal, (user + system) / 1e6);
-  yield formatSingleSample(processMetrics.processStartTimeSeconds, (wallMs() - monotonicMs()) / 1000);
+  yield formatStartTime();
   const status = readProcessStatus();
   if (status.has("VmSize"))
     yield formatSingleSample(
