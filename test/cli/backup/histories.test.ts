@@ -117,7 +117,10 @@ for (const sourceType of ["AdminServer", "dataDir"])
         connectionArgs,
         hasRetention: true,
       };
-      return (await takeBackup(options, signal, expect.fail)).dir;
+      // A server that has had no client has no log yet.
+      const onWarning = (message: string): void =>
+        void expect(message).to.include("contains no transaction logs");
+      return (await takeBackup(options, signal, onWarning)).dir;
     }
 
     const readBackups = async () => (await readCatalog(await listBackups(backupsDir))).backups;
