@@ -25,7 +25,7 @@ interface SearchMatch {
 export function createSearchOperation(rootPath: string): BulkOperation {
   const matches = signal<readonly SearchMatch[]>([]);
   const MatchList = (): JSX.Element => (
-    <ul class="chores-hits" aria-label="Results" hidden={matches.value.length === 0}>
+    <ul class="bulk-results" aria-label="Results" hidden={matches.value.length === 0}>
       {matches.value.map(({ path, excerpt }) => (
         <li key={path}>
           <a class="mono" href={buildZnodeHref(path)} onClick={closeDialogOnClick}>

@@ -11,7 +11,7 @@ import { getChroot } from "./task.ts";
 export function createSizesOperation(root: string): BulkOperation {
   const rows = signal<readonly SubtreeSize[]>([]);
   const SizeTable = (): JSX.Element => (
-    <div class="chores-hits" hidden={rows.value.length === 0}>
+    <div class="bulk-results" hidden={rows.value.length === 0}>
       <table aria-label="Largest subtrees">
         <thead>
           <tr>
