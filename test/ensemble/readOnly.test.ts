@@ -98,8 +98,9 @@ describe("a server without a quorum", function () {
     ensemble = await TestEnsemble.create(3, [], { "readonlymode.enabled": true });
     await ensemble.start();
     const [member, ...otherMembers] = ensemble.members;
-    const warning = member.waitForLog(/^no client can connect in read-only mode/);
-    await Promise.all([warning, ...otherMembers.map((other) => other.stop())]);
+    const warning = member.waitForLog(/^no leader is to be found: only reads are served/);
+    await Promise.all(otherMembers.map((other) => other.stop()));
+    expect(await warning).to.include("no client can connect in read-only mode");
     const rejection = member.waitForLog(/^rejecting a new session in read-only mode/);
     void (await openClient(member)).connect(10_000, 0n, undefined, true).catch(() => false);
     expect(await rejection).to.include("localSessionsEnabled=true");

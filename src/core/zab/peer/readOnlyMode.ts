@@ -71,18 +71,16 @@ export class ReadOnlyService {
     }
     this.#startMs = Number.POSITIVE_INFINITY;
     assert(this.#server === null, "read-only server is already running");
-    this.#io.report(
-      "warn",
-      "no leader is to be found: only reads are served, and only to clients that allow read-only mode",
-    );
     const role = { kind: "readOnly", endedSessionIds: this.#endedSessionIds } as const;
     this.#server = this.#io.clientListener.startServing(role, "read-only");
-    if (this.#server.localSessions === null)
-      this.#io.report(
-        "warn",
-        "no client can connect in read-only mode, because a session needs a quorum; to serve reads, set " +
-          "localSessionsEnabled=true and localSessionsUpgradingEnabled=true",
-      );
+    this.#io.report(
+      "warn",
+      "no leader is to be found: only reads are served, and only to " +
+        (this.#server.localSessions === null
+          ? "local sessions, which are disabled, so no client can connect in read-only mode; to serve " +
+            "reads, set localSessionsEnabled=true and localSessionsUpgradingEnabled=true"
+          : "clients that allow read-only mode"),
+    );
   }
 
   /** Leaves read-only mode when the election ends or the server stops. Clients must reconnect. */
