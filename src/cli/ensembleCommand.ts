@@ -158,7 +158,7 @@ export async function tryListen(port: number, host: string): Promise<string | nu
   const server = createServer();
   try {
     await checkPortOverlap(host, port);
-    await once(server.listen(port, host), "listening");
+    await once(server.listen({ port, host, exclusive: true }), "listening");
   } catch (error) {
     return (error as NodeJS.ErrnoException).code ?? "";
   }

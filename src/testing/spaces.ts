@@ -144,7 +144,7 @@ class SpacePorts {
       for (;;) {
         const listener = createServer({ noDelay: true }, (socket) => this.#accept(member, socket));
         // Unref the listener, so that only the server's own port keeps the process alive.
-        listener.listen({ port: 0, host: toListenHost(member.host) ?? undefined }).unref();
+        listener.listen({ port: 0, host: toListenHost(member.host) ?? undefined, exclusive: true }).unref();
         await once(listener, "listening");
         // Ignore accept errors, which affect only a single connection.
         listener.on("error", () => undefined);

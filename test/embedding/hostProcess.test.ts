@@ -42,6 +42,11 @@ describe("a program that embeds servers", () => {
       "diskFailed",
       ["connected false", "closed 20", "served true", "done"],
     ],
+    [
+      "does not share ports between node:cluster workers",
+      "clusterWorkers",
+      ["distinct ports 10", "shared listeners 0", "done"],
+    ],
   ];
   for (const [title, scenario, lines] of testCases) {
     it(title, async () => {

@@ -1,10 +1,13 @@
 // A program that embeds servers and must exit on its own, without calling process.exit. Tests pass a scenario
 // name as the argument. The program prints one line per step and "done" at the end.
+import cluster from "node:cluster";
+import { once } from "node:events";
 import { mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { startServer, type StartedServer } from "../../src/index.ts";
+import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { connectClient } from "../client/nodeClient.ts";
 import { RawClient } from "../harness/rawClient.ts";
 
@@ -72,7 +75,35 @@ async function runDiskFailure(tempDir: string): Promise<void> {
   await otherServer.stop();
 }
 
+/** Opens each kind of listener, and keeps the listeners open until the primary has every worker's ports. */
+async function runClusterWorker(): Promise<void> {
+  const server = await startServer({ config: { "admin.serverPort": 0 } });
+  const testServer = await startTestServer({ servers: 3 });
+  const space = await testServer.space();
+  const addresses = [testServer.connectString, testServer.control, space.connectString];
+  const ports = addresses.map((address) => Number(/:(\d+)/.exec(address)?.[1]));
+  process.send?.([server.port, server.adminPort, ...ports]);
+  await once(process, "message");
+  await Promise.all([server.stop(), testServer.stop()]);
+  cluster.worker?.disconnect();
+}
+
+async function runClusterPrimary(): Promise<void> {
+  let sharedCount = 0;
+  // This event is emitted only for a socket that the primary shares between its workers.
+  cluster.on("listening", () => sharedCount++);
+  cluster.setupPrimary({ silent: true });
+  const workers = [cluster.fork(), cluster.fork()];
+  for (const worker of workers) worker.process.stderr?.pipe(process.stderr);
+  const messages = await Promise.all(workers.map((worker) => once(worker, "message")));
+  print(`distinct ports ${new Set(messages.flatMap(([ports]) => ports)).size}`);
+  for (const worker of workers) worker.send("stop");
+  await Promise.all(workers.map((worker) => once(worker, "exit")));
+  print(`shared listeners ${sharedCount}`);
+}
+
 const scenarios = {
+  clusterWorkers: cluster.isPrimary ? runClusterPrimary : runClusterWorker,
   usedAndStopped: runCleanShutdown,
   refused: runStartupFailures,
   diskFailed: runDiskFailure,

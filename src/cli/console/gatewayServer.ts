@@ -75,7 +75,7 @@ export class GatewayServer {
   async listen(port: number): Promise<string> {
     try {
       await checkPortOverlap("127.0.0.1", port);
-      await once(this.#httpServer.listen(port, "127.0.0.1"), "listening");
+      await once(this.#httpServer.listen({ port, host: "127.0.0.1", exclusive: true }), "listening");
     } catch (error) {
       const reason =
         getErrorCode(error) === "EADDRINUSE"

@@ -35,7 +35,7 @@ export class LazyListener {
   async open(): Promise<void> {
     const host = toListenHost(this.#host);
     await checkPortOverlap(host, this.#port);
-    this.#server.listen({ port: this.#port, host: host ?? undefined });
+    this.#server.listen({ port: this.#port, host: host ?? undefined, exclusive: true });
     await once(this.#server, "listening");
   }
 

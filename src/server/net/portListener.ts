@@ -27,6 +27,7 @@ export interface PortServer extends EventEmitter {
       readonly port: number;
       readonly host: string | undefined;
       readonly backlog: number | undefined;
+      readonly exclusive: true;
     },
     callback: () => void,
   ): unknown;
@@ -145,7 +146,8 @@ function bind(
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once("error", reject);
-    server.listen(options, () => {
+    // Without `exclusive`, node:cluster workers would share the port, even port 0.
+    server.listen({ ...options, exclusive: true }, () => {
       server.off("error", reject);
       resolve();
     });

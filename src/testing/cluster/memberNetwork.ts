@@ -226,6 +226,6 @@ export async function findFreePorts(count: number, host: string): Promise<readon
 function listenOnFreePort(host: string): Promise<Server> {
   return new Promise((resolve, reject) => {
     const server = createServer();
-    server.once("error", reject).listen({ port: 0, host }, () => resolve(server));
+    server.once("error", reject).listen({ port: 0, host, exclusive: true }, () => resolve(server));
   });
 }
