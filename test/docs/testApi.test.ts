@@ -84,7 +84,7 @@ describe("docs/reference/test-api.md", () => {
 
   const helpers = [
     ["python/zabra_server.py", /^ {4}def ([a-z]\w*)\(self/gm],
-    ["java/ZabraServer.java", /^ +public (?!void (?:before|after))(?:static )?[\w<>, ]+ (\w+)\(/gm],
+    ["java/ZabraServer.java", /^ +public (?!.*void (?:before|after))(?:static )?[\w<>, ]+ (\w+)\(/gm],
     ["go/zabraserver.go", /^func (?:\(.*?\) )?([A-Z]\w*)\(/gm],
   ] as const;
   helpers.forEach(([file, methodPattern], index) => {

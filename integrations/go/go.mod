@@ -1,0 +1,3 @@
+module zabraserver
+
+go 1.21

@@ -1,0 +1,1 @@
+"""A ZooKeeper-compatible server. The test API is in zabra.testing."""

@@ -1,0 +1,99 @@
+// Compiles the Java library from its single source file.
+import { spawnSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { basename, join } from "node:path";
+import { cacheDirectory, readSource } from "./sources.mjs";
+
+export const junitVersion = "5.13.4";
+/** Contains the JUnit API of that version together with its dependencies. */
+const junitArtifact = "org.junit.platform:junit-platform-console-standalone:1.13.4";
+const javaCache = join(cacheDirectory, "java");
+
+/**
+ * Runs a tool. Pass only arguments without spaces, because Windows needs a shell to start Maven.
+ * @param {string} tool @param {readonly string[]} args @param {string} cwd
+ */
+function runTool(tool, args, cwd) {
+  const options = { cwd, shell: process.platform === "win32" };
+  if (spawnSync(tool, ["--version"], options).status !== 0) {
+    const message = `${tool} was not found; install ${tool === "mvn" ? "Maven" : "JDK 11 or later"}`;
+    throw Object.assign(new Error(message), { code: "MISSING_TOOL" });
+  }
+  const { status, stdout, stderr } = spawnSync(tool, args, { ...options, encoding: "utf8" });
+  if (status !== 0)
+    throw new Error(`${tool} ${args.join(" ")} exited with code ${status}:\n${stdout}${stderr}`);
+}
+
+/**
+ * Downloads JUnit on first use, and returns its path relative to the build directory.
+ * @param {string} buildDirectory
+ */
+function fetchJunit(buildDirectory) {
+  const name = `${junitArtifact.split(":").slice(1).join("-")}.jar`;
+  if (!existsSync(join(javaCache, name))) {
+    const goal = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy";
+    runTool("mvn", ["-q", "-B", goal, `-Dartifact=${junitArtifact}`, "-DoutputDirectory=."], buildDirectory);
+    renameSync(join(buildDirectory, name), join(javaCache, name));
+  }
+  return join("..", name);
+}
+
+/**
+ * Returns the sources of the library. Users copy ZabraServer.java on its own, so it cannot extend a class in
+ * another file. TestServer, which must load without JUnit, is therefore that file without its JUnit regions.
+ */
+export function listJavaSources() {
+  const extension = readSource("integrations/java/ZabraServer.java");
+  const plainServer = extension
+    .replaceAll(/^ *\/\/ region JUnit\n[^]*?\/\/ endregion\n/gm, "")
+    .replace(
+      /^\/\*\*\n[^]*?^public final class [^{]*/m,
+      `/**
+ * A ZooKeeper-compatible test server with fault injection that does not need JUnit:
+ *
+ * <pre>
+ * try (TestServer server = new TestServer().start()) { ... }
+ * </pre>
+ *
+ * <p>If the server rejects a request, the method throws an IllegalStateException with the server's message.
+ */
+public final class TestServer implements AutoCloseable `,
+    )
+    .replaceAll("ZabraServer", "TestServer");
+  return [
+    { name: "zabra/TestServer.java", data: plainServer },
+    { name: "zabra/ZabraServer.java", data: extension },
+  ];
+}
+
+/**
+ * Returns the class files for Java 11. A compiler warning is an error.
+ * @param {ReturnType<typeof listJavaSources>} sources
+ */
+export function compileJava(sources) {
+  mkdirSync(javaCache, { recursive: true });
+  const directory = mkdtempSync(join(javaCache, "build-"));
+  try {
+    for (const { name, data } of sources) writeFileSync(join(directory, basename(name)), data);
+    const options = "--release 11 -encoding UTF-8 -g -proc:none -Xlint:all,-options -Werror -d classes".split(
+      " ",
+    );
+    const files = sources.map(({ name }) => basename(name));
+    runTool("javac", [...options, "-cp", fetchJunit(directory), ...files], directory);
+    const classes = join(directory, "classes", "zabra");
+    return readdirSync(classes)
+      .toSorted()
+      .map((name) => ({ name: `zabra/${name}`, data: readFileSync(join(classes, name)) }));
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
