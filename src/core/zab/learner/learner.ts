@@ -315,6 +315,11 @@ const dialBackoffFactors = [0.02, 0.04, 0.08, 0.16, 0.3, 0.6];
  * until initLimit expires.
  */
 const maxDialAttempts = 26;
+/**
+ * An observer gives up after 0.4 s, as in ZooKeeper. Voters repeat their last result to an observer until
+ * their election has ended, so an observer often dials the leader that has just failed.
+ */
+const maxObserverDialAttempts = 10;
 
 /**
  * The follower or observer role, from the first connection attempt until the leader is lost. `LearnerSync`
@@ -336,6 +341,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   readonly #listener: RoleListener;
   readonly #timeouts: LearnerTimeouts;
   readonly #isParticipant: boolean;
+  readonly #maxDialAttempts: number;
   readonly #nowMs: () => number;
   readonly #sync: LearnerSync;
   readonly #digestChecker: DigestChecker;
@@ -371,6 +377,8 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
     this.#listener = listener;
     this.#timeouts = timeouts;
     this.#isParticipant = state.isParticipant;
+    const isVoter = state.isParticipant || state.isPendingVoter === true;
+    this.#maxDialAttempts = isVoter ? maxDialAttempts : maxObserverDialAttempts;
     this.#reader.lengthMax = getReadLimitBytes(maxJuteLength);
     this.#nowMs = nowMs;
     this.#lastReceivedMs = nowMs();
@@ -477,7 +485,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
 
   onConnectionLost(reason: string): void {
     if (this.#isStopped) return;
-    if (!this.#isConnected && this.#dialAttempts < maxDialAttempts) {
+    if (!this.#isConnected && this.#dialAttempts < this.#maxDialAttempts) {
       const { connectDelayMs } = this.#timeouts;
       const nextDialMs =
         this.#nowMs() + (dialBackoffFactors.at(this.#dialAttempts - 1) ?? 1) * connectDelayMs;

@@ -14,6 +14,7 @@ const timeouts = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
 function createLearner(
   clock = { nowMs: 0 },
   overrides: Partial<LearnerTimeouts> = {},
+  state = defaultLearnerState,
 ): { learner: Learner; actions: string[]; completeDiskOps: () => void } {
   const actions: string[] = [];
   const pendingDiskOps: (() => void)[] = [];
@@ -37,7 +38,7 @@ function createLearner(
     digestRecovery: new DigestRecovery(),
   };
   const learner = new Learner(
-    defaultLearnerState,
+    state,
     { connectDelayMs: defaultEnsembleConfig.connectDelayMs, ...timeouts, ...overrides },
     1 << 20,
     { sid: 2n, port: "quorum" },
@@ -142,9 +143,13 @@ describe("a learner that receives a snapshot", () => {
 
 describe("a learner that cannot reach its leader", () => {
   /** Fails every connection attempt after `dialDurationMs` and returns the learner's actions. */
-  function failAllDials(overrides: Partial<LearnerTimeouts>, dialDurationMs: number): string[] {
+  function failAllDials(
+    overrides: Partial<LearnerTimeouts>,
+    dialDurationMs: number,
+    state = defaultLearnerState,
+  ): string[] {
     const clock = { nowMs: 0 };
-    const { learner, actions } = createLearner(clock, overrides);
+    const { learner, actions } = createLearner(clock, overrides, state);
     learner.start();
     while (learner.nextDueMs < Infinity) {
       clock.nowMs += dialDurationMs;
@@ -173,6 +178,12 @@ describe("a learner that cannot reach its leader", () => {
       learner.tick();
     }
     expect(actions).to.not.include("give up: refused");
+  });
+
+  it("gives up after 0.4 s as an observer, unless a proposed configuration makes it a voter", () => {
+    const observer = { ...defaultLearnerState, isParticipant: false };
+    expect(failAllDials({}, 0, observer).at(-2)).to.equal("dial at 420");
+    expect(failAllDials({}, 0, { ...observer, isPendingVoter: true }).at(-2)).to.equal("dial at 2020");
   });
 
   it("gives up after connectToLearnerMasterLimit, which defaults to initLimit", () => {
