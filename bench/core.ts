@@ -90,6 +90,7 @@ class CoreHarness {
       pause: () => undefined,
       callGssapi: () => undefined,
       resume: () => undefined,
+      unread: () => undefined,
       report: () => undefined,
     };
     const options = createServerOptions({ maxClientCnxns: 0, maxOutboundBytes: 1 << 30 });

@@ -111,6 +111,23 @@ export class FrameSplitter {
     this.#isPaused = true;
   }
 
+  /** Pauses the splitter, and inserts frames, given without length prefixes, before the buffered bytes. */
+  unshift(frames: readonly Uint8Array[]): void {
+    if (this.#hasEnded) return;
+    this.stop();
+    const held = this.#buffer.subarray(this.#bufferStart, this.#bufferEnd);
+    const buffer = new Uint8Array(frames.reduce((size, frame) => size + 4 + frame.length, held.length));
+    const view = new DataView(buffer.buffer);
+    let offset = 0;
+    for (const frame of frames) {
+      view.setInt32(offset, frame.length);
+      buffer.set(frame, offset + 4);
+      offset += 4 + frame.length;
+    }
+    buffer.set(held, offset);
+    this.#setBuffer(buffer);
+  }
+
   /** Resumes after a pause, starting with the buffered bytes. */
   resume(): void {
     if (!this.#isPaused || this.#hasEnded) return;

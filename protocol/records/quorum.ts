@@ -41,6 +41,13 @@ export const PacketType = {
    * sends LEASE only if the PINGs from its leader or observer master carry `leaseSupport`.
    */
   LEASE: 100,
+  /**
+   * Zabra only: announces that the session whose ID is in the zxid field is resuming. A leader sends MOVE
+   * only to learners that have reported a move count in their ACKEPOCH.
+   */
+  MOVE: 101,
+  /** Zabra only: a learner's timestamp in the zxid field, which a leader that sends MOVE returns at once. */
+  ECHO: 102,
 } as const;
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];
 

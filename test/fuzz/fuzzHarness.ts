@@ -102,6 +102,10 @@ export class FuzzHarness implements Effects, TxnLog {
 
   pause(): void {}
 
+  unread(): void {
+    throw new Error("this harness never changes roles");
+  }
+
   resume(connection: ClientConnection): void {
     const { transport } = connection;
     if (transport instanceof FuzzClient) this.#resumedClients.push(transport);

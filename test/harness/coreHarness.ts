@@ -154,6 +154,10 @@ export class CoreHarness implements Effects, TxnLog {
     this.effects.push({ tag: "pause", client: this.#getClient(connection).id });
   }
 
+  unread(): void {
+    throw new Error("this harness never changes roles");
+  }
+
   resume(connection: ClientConnection): void {
     const client = this.#getClient(connection);
     this.effects.push({ tag: "resume", client: client.id });

@@ -87,6 +87,11 @@ export const clientMetrics = {
       "Connections of sessions with ephemeral znodes that ended because a " +
       "[lease](../reliability.md#locks) was not renewed in time.",
   }),
+  electionConnections: define("keyed counter", "election_connections", "zabra", {
+    description:
+      "Client connections at the end of a role, with `zabra.keepConnections`. The key is `kept`, or the " +
+      "[reason](../design/failover.md#disconnects) for disconnecting the client.",
+  }),
   authFailedCount: define("gauge", "auth_failed_count", "zk3.9", {
     description: "Failed TLS handshakes on the client port. Wrong passwords are not counted.",
   }),

@@ -21,6 +21,8 @@ export interface Effects {
   /** Stops delivering frames from this connection until `resume` is called. */
   pause(connection: ClientConnection): void;
   resume(connection: ClientConnection): void;
+  /** Returns frames to a paused connection's input. After `resume`, they are delivered before any others. */
+  unread(connection: ClientConnection, frames: readonly Uint8Array[]): void;
   /**
    * Makes a GSSAPI call for Kerberos authentication. The result is delivered through
    * `ZooKeeperServer.onGssResult`. The bytes in `step` are only valid for the duration of this call.

@@ -23,6 +23,8 @@ export interface LeaderRole {
    * `LinearizableReads.onBarrierComplete` and `SessionValidator.advance`.
    */
   readonly readBarrier: ReadBarrier;
+  /** Called when a global session starts resuming, before the read barrier that confirms it is requested. */
+  readonly onSessionMove?: (sessionId: bigint) => void;
 }
 
 /**
@@ -86,6 +88,8 @@ export type ValidationCallback = (isValid: boolean, barrierZxid: bigint) => void
 
 /** The connection to the leader. */
 export interface LeaderLink {
+  /** Whether the leader announces session moves, so that this server's connections may outlive its role. */
+  readonly keepsConnections?: boolean;
   /**
    * Forwards a request. `body` is only valid for the duration of the call. `authIds` is null for internal
    * requests.

@@ -6,11 +6,12 @@ import { TrafficSampler } from "../metrics/trafficSampling.ts";
 import type { TxnLog } from "../storage/types.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { ClientConnection } from "./clients/clientConnection.ts";
+import { MemberClients } from "./clients/memberClients.ts";
 import type { Effects } from "./effects.ts";
 import {
   LargeRequestLimiter,
   OutstandingRequests,
-  PendingRequestCounter,
+  type PendingRequestCounter,
 } from "./limits/outstandingAndLargeRequests.ts";
 import type { ServerOptions } from "./serverOptions.ts";
 import type { Role } from "./serverRole.ts";
@@ -23,7 +24,7 @@ import {
   type SessionTimeouts,
 } from "./sessions/sessionTracker.ts";
 import { ServerHooks } from "./telemetry/hooks.ts";
-import { WatchTables } from "./watches/watchManager.ts";
+import type { WatchTables } from "./watches/watchManager.ts";
 
 /** The recovered state that a new server starts from. */
 export interface RecoveredState {
@@ -40,6 +41,16 @@ export interface RecoveredState {
    * created.
    */
   readonly metrics?: ServerMetrics;
+  /** The connections that this server has kept from its previous role, if any. */
+  readonly clients?: MemberClients | undefined;
+}
+
+/** Receives the input and output of connections that are waiting for the next role. */
+export interface ClientSuspension {
+  /** Retains a request and pauses its connection. `frame` is only valid for the duration of the call. */
+  holdFrame(connection: ClientConnection, frame: Uint8Array): void;
+  /** Called when output has been added to `connection.out`. */
+  onOutput(connection: ClientConnection): void;
 }
 
 /**
@@ -62,6 +73,7 @@ export class ServerState {
   readonly digestLog = new DigestLog();
   readonly hooks: ServerHooks;
   readonly traffic: TrafficSampler;
+  readonly clients: MemberClients;
   readonly watches: WatchTables<ClientConnection>;
   readonly outstanding: OutstandingRequests;
   readonly pendingRequests: PendingRequestCounter;
@@ -81,6 +93,8 @@ export class ServerState {
    * leadership) or a disk failure.
    */
   stopped = false;
+  /** Set once the role has ended, if its connections are waiting for the next role. */
+  suspension: ClientSuspension | null = null;
   /** Whether this leader has learned that another server has become the leader. */
   isSuperseded = false;
 
@@ -104,9 +118,10 @@ export class ServerState {
     this.metrics = recoveredState.metrics ?? new ServerMetrics(random);
     this.stats = new ServerStats(this.metrics);
     this.traffic = new TrafficSampler(clock.monotonicMs);
-    this.watches = new WatchTables(this.hooks);
+    this.clients = recoveredState.clients ?? new MemberClients(options, this.hooks);
+    this.watches = this.clients.watches;
     this.outstanding = new OutstandingRequests(options.globalOutstandingLimit);
-    this.pendingRequests = new PendingRequestCounter(options.globalOutstandingLimit);
+    this.pendingRequests = this.clients.pendingRequests;
     const { largeRequestThresholdBytes, largeRequestMaxBytes } = options;
     this.largeRequests = new LargeRequestLimiter(largeRequestThresholdBytes, largeRequestMaxBytes);
     const isLearner = role.kind === "learner" || role.kind === "readOnly";

@@ -189,7 +189,10 @@ export class ZooKeeperServer extends CoreContext {
     if (connection.phase === "open") {
       // During shutdown, only finish in-flight requests. Otherwise a client that keeps sending would prevent
       // the log from closing.
-      if (this.stopped) return false;
+      if (this.stopped) {
+        this.suspension?.holdFrame(connection, bytes.subarray(start, end));
+        return false;
+      }
       this.stats.recordReceived(connection.stats);
       if (--this.traffic.countdown === 0) this.#sampler.dispatch(connection, this.#reader, bytes, end);
       else this.#dispatcher.dispatch(connection, this.#reader, bytes, end);

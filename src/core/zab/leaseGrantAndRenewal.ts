@@ -60,7 +60,11 @@ export class LeaseGranter {
     learner.supportsLeases = true;
     const rejectedSessions = TouchTable.decode(touchTable).filter(({ sessionId, timeout }) => {
       const session = sessions.get(sessionId);
-      return session === undefined || !sessions.extend(session, timeout, clock.monotonicMs);
+      if (session === undefined) return true;
+      // A connection that was kept through the election has not resumed. The timeout of a session without an
+      // owner may still be shortened (`SilentLeaderDetector`).
+      session.owner ??= learner;
+      return !sessions.extend(session, timeout, clock.monotonicMs);
     });
     const grant = (): void => {
       learner.pendingLeaseCount--;

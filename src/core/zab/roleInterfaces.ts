@@ -5,6 +5,7 @@ import type { EpochKind } from "../storage/epochFiles.ts";
 import type { LearnerHandler } from "./leader/learnerHandler.ts";
 import type { DigestRecovery } from "./learner/digestMismatch.ts";
 import type { QuorumConfig } from "./quorum/quorumConfig.ts";
+import type { MoveCount, MoveSummary } from "./sessionMoves.ts";
 
 /** Interval at which both sides log the progress of a long sync. */
 export const syncProgressIntervalMs = 10_000;
@@ -28,8 +29,28 @@ export interface RoleEndInfo {
   readonly hasLostQuorum?: boolean;
 }
 
+/** How a role takes part in keeping client connections through an election. */
+export interface ConnectionRetention {
+  /**
+   * Returns the moves that this member has seen in its last epoch. A learner calls this with its leader's
+   * epoch before it acknowledges anything, and a leader calls it with null.
+   */
+  reportMoves(leaderEpoch: number | null): MoveCount;
+  /**
+   * Called before `onEstablished`. `moves` is the count of the new epoch. Both arguments are null if the
+   * leader announces no moves.
+   */
+  prepareRole(moves: MoveCount | null, summary: MoveSummary | null, isLeader: boolean): void;
+  /** Called once `server` enforces leases, and before it applies a transaction. */
+  resumeClients(server: ZooKeeperServer): void;
+  /** Called when a learner receives MOVE. */
+  onMove(): void;
+}
+
 /** Callbacks from a `Leader` or `Learner` to the quorum peer that owns it. */
 export interface RoleListener {
+  /** Null or omitted unless this member keeps its connections through elections. */
+  readonly retention?: ConnectionRetention | null;
   /**
    * Records a configuration that was proposed or received from the leader. It is persisted before the call
    * returns.

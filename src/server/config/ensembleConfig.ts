@@ -83,6 +83,8 @@ export interface EnsembleConfig {
   readonly maxTimeToWaitForEpochMs: number;
   /** The silence after which a quorum replaces its leader, or 0 for `syncLimit`. */
   readonly leaderTimeoutMs: number;
+  /** Whether client connections survive an election (`zabra.keepConnections`). */
+  readonly keepConnections: boolean;
   /** Maximum delay before an observer reconnects (`observer.reconnectDelayMs`). */
   readonly observerReconnectDelayMs: number;
   /**
@@ -191,6 +193,7 @@ export function buildEnsembleConfig(
     reachabilityCheckEnabled: isMultiAddress && settings.getBoolean("multiAddress.reachabilityCheckEnabled"),
     maxTimeToWaitForEpochMs: settings.getInt("leader.maxTimeToWaitForEpoch"),
     leaderTimeoutMs: readLeaderTimeoutMs(settings),
+    keepConnections: settings.getBoolean("zabra.keepConnections"),
     observerDelayMs: settings.getLong("observer.election.DelayMs"),
     observerReconnectDelayMs: settings.getLong("observer.reconnectDelayMs"),
     oraclePath: readOraclePath(settings, config, origin),

@@ -413,6 +413,11 @@ export class ClientSocket implements FrameListener {
     this.#isPausedByCore = true;
   }
 
+  /** See `Effects.unread`. */
+  unread(frames: readonly Uint8Array[]): void {
+    this.#splitter.unshift(frames);
+  }
+
   resume(): void {
     this.#isPausedByCore = false;
     this.#scheduleProcessing();

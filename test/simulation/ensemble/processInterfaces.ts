@@ -87,6 +87,8 @@ export interface ProcessDeps {
   /** Delivers bytes from the server to a client. */
   sendToClient(connection: ClientConnection, bytes: Uint8Array): void;
   onClientClose(connection: ClientConnection): void;
+  /** Called when a connection is passed to the next role with unanswered requests. */
+  onUnread?(connection: ClientConnection, frames: readonly Uint8Array[]): void;
 }
 
 export interface ProcessOptions {

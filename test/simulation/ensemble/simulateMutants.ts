@@ -7,7 +7,6 @@ import { parseArgs } from "node:util";
 import { importBundled } from "./bundler.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { mutants } from "./mutants/registry.ts";
-import { regressionMutants } from "./mutants/regressions.ts";
 import * as unpatched from "./simulation.ts";
 import { installMemoryPool } from "./wasmMemoryPool.ts";
 
@@ -44,7 +43,7 @@ async function findFailingSeed(name: string, mutant: Mutant): Promise<string | n
   for (let seed = firstSeed; seed < firstSeed + maxSeeds; seed++) {
     resetMemoryPool();
     // Most disk and log bugs only surface after a crash, so even-numbered seeds inject only crashes.
-    const hasOnlyCrashes = seed % 2 === 0 && !(name in regressionMutants);
+    const hasOnlyCrashes = seed % 2 === 0 && !name.startsWith("general:");
     const simulation = new EnsembleSimulation({
       seed,
       mutant,

@@ -5,6 +5,7 @@ import { isInjectedDiskError } from "../simulatedDisk.ts";
 import { ClientSession, type ClientDeps } from "./clients/clientSession.ts";
 import { OperatorClient } from "./clients/operatorClient.ts";
 import { SimulatedClient } from "./clients/simulatedClient.ts";
+import { ClientTransport } from "./clients/transport.ts";
 import { Cluster, createInitialConfig } from "./cluster.ts";
 import { applyConstants, maxZxidCounterKey } from "./constants.ts";
 import { DataFaultInjector } from "./faults/dataFaults.ts";
@@ -467,6 +468,11 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   onClientClose(connection: ClientConnection): void {
     this.sendToClient(connection, null);
+  }
+
+  onUnread(connection: ClientConnection, frames: readonly Uint8Array[]): void {
+    this.recordCase("requests resubmitted after an election");
+    ClientTransport.find(connection)?.unread(frames);
   }
 
   #checkStatus(): void {

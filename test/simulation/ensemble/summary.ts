@@ -19,6 +19,7 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "requests to a deposed leader": 0.005,
   "reconfigurations acknowledged": 0.04,
   "ensembles grown by a rolling restart": 0.03,
+  "requests resubmitted after an election": 0.05,
   repairs: 0.06,
 };
 

@@ -67,6 +67,18 @@ const bodies = fc.array(body, { maxLength: 12 });
 const chunkSizes = fc.array(fc.nat(90), { maxLength: 40 });
 
 describe("FrameSplitter", () => {
+  it("delivers unshifted frames before a partly received frame", () => {
+    const listener = new RecordingListener();
+    const splitter = new FrameSplitter(maxFrameBytes, listener);
+    const last = addLengthPrefix(Uint8Array.of(4, 5));
+    splitter.push(last.subarray(0, 5));
+    splitter.unshift([Uint8Array.of(1), Uint8Array.of(2, 3)]);
+    splitter.push(last.subarray(5));
+    expect(listener.frames).to.deep.equal([]);
+    splitter.resume();
+    expect(listener.frames).to.deep.equal(["01", "0203", "0405"]);
+  });
+
   it("emits the same frames no matter where the stream is split", () => {
     fc.assert(
       fc.property(bodies, chunkSizes, fc.uint8Array({ maxLength: 3 }), (frames, sizes, trailingBytes) => {

@@ -85,6 +85,14 @@ export class HeldRequest {
 
 const emptyBytes = new Uint8Array(0);
 
+/** What the next role needs to match a forwarded request to its transaction, or to submit it again. */
+export interface ForwardedRequest {
+  readonly xid: number;
+  readonly cxid: number;
+  readonly body: Uint8Array;
+  readonly authIds: readonly AuthId[];
+}
+
 /** The entry for an in-flight write in its connection's queue. */
 export interface InFlightWrite {
   readonly isHeld: false;
@@ -95,6 +103,8 @@ export interface InFlightWrite {
   readonly largeBytes: number;
   /** Set if the entry stands for the writes of other connections up to this zxid (`CommitBarriers`). */
   readonly barrierZxid?: bigint;
+  /** Set on a learner that keeps its connections through elections. */
+  readonly forwardedRequest?: ForwardedRequest | null;
 }
 
 /** Client information that the I/O layer has when it accepts a connection. */
@@ -186,6 +196,11 @@ export class ClientConnection implements Watcher, Expirable {
   isOutputHeld = false;
   /** Whether the session owned ephemeral znodes when output was last sent on this connection. */
   mayHoldLock = false;
+  /**
+   * On a learner, how often the leader has announced that the session resumed on another connection. A
+   * resuming connection starts at -1, because its own resumption is announced too.
+   */
+  foreignResumeCount = 0;
   readonly #requestQueue = new Fifo<HeldRequest | InFlightWrite>();
   #heldCount = 0;
   readonly #pendingRequests: PendingRequestCounter;
@@ -214,6 +229,10 @@ export class ClientConnection implements Watcher, Expirable {
   /** Number of queued requests that are waiting for an earlier write or a read barrier. */
   get heldCount(): number {
     return this.#heldCount;
+  }
+
+  get queuedRequests(): Iterable<HeldRequest | InFlightWrite> {
+    return this.#requestQueue;
   }
 
   enqueue(entry: HeldRequest | InFlightWrite): void {

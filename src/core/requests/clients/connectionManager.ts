@@ -1,5 +1,5 @@
 import { isLoopbackAddress } from "../../../util/loopback.ts";
-import { ConnectionLimits, type RejectionLog } from "../limits/connectionLimits.ts";
+import type { ConnectionLimits, RejectionLog } from "../limits/connectionLimits.ts";
 import type { MemoryAdmission } from "../limits/lowMemory.ts";
 import type { ServerState } from "../serverState.ts";
 import { ExpiryQueue } from "../sessions/expiryQueue.ts";
@@ -26,7 +26,7 @@ export class ConnectionManager {
   readonly #recorder: RequestRecorder;
   readonly #watcherCleaner: WatcherCleaner;
   readonly #isLeaseStale: (connection: ClientConnection) => boolean;
-  readonly #connections = new Set<ClientConnection>();
+  readonly #connections: Set<ClientConnection>;
   /** Connections that have timed out but are not closed yet, in reverse order of closing. */
   #idleConnections: ClientConnection[] = [];
 
@@ -38,14 +38,15 @@ export class ConnectionManager {
     watcherCleaner: WatcherCleaner,
     isLeaseStale: (connection: ClientConnection) => boolean,
   ) {
-    const { maxClientCnxns, maxCnxns, sessionlessCnxnTimeoutMs } = state.options;
+    const { sessionlessCnxnTimeoutMs } = state.options;
     this.#state = state;
     this.#memory = memory;
     this.#rejectionLog = rejectionLog;
     this.#recorder = recorder;
     this.#watcherCleaner = watcherCleaner;
     this.#isLeaseStale = isLeaseStale;
-    this.limits = new ConnectionLimits(maxClientCnxns, maxCnxns);
+    this.#connections = state.clients.connections;
+    this.limits = state.clients.limits;
     this.expiryQueue = new ExpiryQueue(sessionlessCnxnTimeoutMs, state.clock.monotonicMs);
   }
 
@@ -120,6 +121,7 @@ export class ConnectionManager {
 
   resume(connection: ClientConnection): void {
     if (!connection.paused || connection.isAuthThrottled || connection.pendingGssXid !== null) return;
+    if (this.#state.suspension !== null) return;
     connection.paused = false;
     if (connection.phase === "open") this.#state.effects.resume(connection);
   }

@@ -98,11 +98,11 @@ export class ReplySender {
 
   /**
    * Asks the I/O layer to flush the connection, at most once per event-loop iteration. The flush is postponed
-   * while the session's lease needs renewal.
+   * while the session's lease needs renewal, and between two roles.
    */
   scheduleFlush(connection: ClientConnection): void {
     if (connection.flushing || connection.phase === "closed") return;
-    if (!this.#leases.canFlush(connection)) return;
+    if (!this.#leases.canFlush(connection)) return this.#state.suspension?.onOutput(connection);
     connection.flushing = true;
     this.#state.effects.flush(connection);
   }

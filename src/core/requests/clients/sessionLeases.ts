@@ -118,6 +118,7 @@ export class SessionLeases {
   canFlush(connection: ClientConnection): boolean {
     const { session } = connection;
     if (session === null) return true;
+    if (this.#state.suspension !== null) return false;
     if (!this.#needsLease(connection, session)) {
       connection.mayHoldLock = false;
       if (this.#atRiskLeases.size > 0) this.#untrackConnection(connection);
@@ -203,6 +204,34 @@ export class SessionLeases {
     const { connection } = session;
     if (connection === null || tree.getEphemeralCount(session.id) === 0) return true;
     return clock.monotonicMs < this.#getCloseDeadlineMs(connection, session);
+  }
+
+  /** Returns when the connection must be closed if its lease is not renewed. */
+  getDeadlineMs(connection: ClientConnection): number {
+    const { session, mayHoldLock } = connection;
+    if (session === null || !(mayHoldLock || this.#needsLease(connection, session))) return Infinity;
+    return this.#getCloseDeadlineMs(connection, session);
+  }
+
+  /**
+   * Continues the lease of a connection that was kept from the previous role. The new leader restarted the
+   * session's timeout after the last confirmation of the old leader, but knows nothing of later touches.
+   */
+  inherit(
+    previous: SessionLeases,
+    connection: ClientConnection,
+    previousSession: Session,
+    session: Session<ClientConnection>,
+  ): void {
+    this.#leaderConfirmedMs = Math.max(this.#leaderConfirmedMs, previous.#leaderConfirmedMs);
+    session.touchedMs = previousSession.touchedMs;
+    session.confirmedMs = Math.min(previousSession.confirmedMs, previous.#leaderConfirmedMs);
+    const previousLease = previous.#atRiskLeases.get(connection);
+    if (previousLease === undefined) return;
+    const lease = { ...previousLease, session, isPaused: false };
+    connection.isOutputHeld = lease.heldSinceMs !== null;
+    this.#atRiskLeases.set(connection, lease);
+    this.#recheckLease(connection, lease);
   }
 
   /** Closes connections whose lease is about to expire. */

@@ -11,7 +11,7 @@ import type { SnapshotSink, TxnSink } from "../../storage/types.ts";
 import type { Tree } from "../../tree/tree.ts";
 import { applySessionTxn, type SessionTimeouts } from "../sessions/sessionTracker.ts";
 import { applyTxn } from "../writes/applyTxn.ts";
-import { readTxn } from "../writes/txnOp.ts";
+import { type DecodedTxn, readTxn } from "../writes/txnOp.ts";
 import { toMismatchLogMessage } from "./digestVerification.ts";
 
 /** Amount of replayed data between calls to `onProgress`. */
@@ -171,13 +171,17 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     else if (expected.zxid === zxid) this.#checkSnapshotDigest(expected);
   }
 
-  applyTxn(bytes: Uint8Array, start: number, end: number): void {
+  /** @param tryApply Returns true if it has applied the transaction itself. */
+  applyTxn(bytes: Uint8Array, start: number, end: number, tryApply?: (txn: DecodedTxn) => boolean): void {
     assert(!this.#isLoading, "cannot replay a transaction while the snapshot is loading");
     this.#reader.reset(bytes, start, end);
-    const { header, op, digest } = readTxn(this.#reader);
-    const timeoutMs = op.type === OpCode.createSession ? op.record.timeOut : 0;
-    applySessionTxn(this.#timeouts, header.type, header.clientId, timeoutMs);
-    applyTxn(this.#tree, header, op, null);
+    const txn = readTxn(this.#reader);
+    const { header, op, digest } = txn;
+    if (tryApply?.(txn) !== true) {
+      const timeoutMs = op.type === OpCode.createSession ? op.record.timeOut : 0;
+      applySessionTxn(this.#timeouts, header.type, header.clientId, timeoutMs);
+      applyTxn(this.#tree, header, op, null);
+    }
     this.txnCount++;
     this.onTxn?.(header.zxid, bytes, start, end);
     if (header.zxid > this.lastZxid) this.lastZxid = header.zxid;

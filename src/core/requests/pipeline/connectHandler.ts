@@ -198,6 +198,7 @@ export class ConnectHandler {
       sessions.touch(session, this.#server.clock.monotonicMs);
       return this.#revalidator.syncLocalSession(sessionId, () => this.#resumeLocalSession(connection));
     }
+    if (role.kind === "learner" && role.leader.keepsConnections === true) connection.foreignResumeCount = -1;
     this.#revalidator.onResume(sessionId);
     this.#revalidator.validate(
       request,
@@ -216,6 +217,18 @@ export class ConnectHandler {
     this.#pendingResumes.delete(sessionId);
     if (previous !== null) connections.close(previous, reason);
     throttleQueue.discardSession(sessionId);
+  }
+
+  /** Called on a learner when the leader announces that a session is resuming on some server. */
+  onSessionMove(sessionId: bigint): void {
+    const { sessions, tree, connections } = this.#server;
+    const connection = this.#pendingResumes.get(sessionId) ?? sessions.get(sessionId)?.connection ?? null;
+    if (connection === null) return;
+    connection.foreignResumeCount++;
+    // A new leader does not know where a kept session was, so it cannot name the owner that must disconnect
+    // it.
+    if (connection.phase === "open" && tree.getEphemeralCount(sessionId) > 0)
+      connections.close(connection, "session moved");
   }
 
   /**

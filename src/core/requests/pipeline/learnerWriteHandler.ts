@@ -1,7 +1,7 @@
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { copyBytes } from "../../../util/slabAllocator.ts";
+import { copyBytes, copyToSlab } from "../../../util/slabAllocator.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import type { CoreContext } from "../coreContext.ts";
 import type { LeaderLink } from "../serverRole.ts";
@@ -110,6 +110,8 @@ export class LearnerWriteHandler implements WriteHandler {
     const body = reader.readBytes(reader.remaining);
     const pendingWrite = Proposal.createForwarded(sessionId, cxid, type, connection, receivedMs, largeBytes);
     pendingWrite.xid = xid;
+    if (this.#leader.keepsConnections === true)
+      pendingWrite.forwardedRequest = { xid, cxid, body: copyToSlab(body), authIds };
     pendingWrite.localError = this.#localSessionHandler?.upgradeIfNeeded(this, connection, type, body) ?? 0;
     connection.enqueue(pendingWrite);
     this.#server.leases.onRequestWaiting(connection);

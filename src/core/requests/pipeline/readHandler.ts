@@ -469,6 +469,11 @@ export class ReadHandler {
     return true;
   }
 
+  /** Returns whether a setWatches request of the connection has started but not finished. */
+  isRestoringWatches(connection: ClientConnection): boolean {
+    return this.#pendingSetWatches.has(connection);
+  }
+
   /** Continues the expensive reads that were deferred to a later event-loop iteration. */
   tick(): void {
     if (!this.expensiveReads.hasDeferred) return;

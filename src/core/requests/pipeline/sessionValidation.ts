@@ -117,9 +117,10 @@ export class SessionValidator {
    * only when a write fails. If that write is its closeSession, its locks would remain.
    */
   #moveSession(session: Session<ClientConnection>, owner: object): void {
-    const { sessions, tree } = this.#server;
+    const { sessions, tree, role } = this.#server;
     const { id, owner: previousOwner } = session;
     sessions.setOwner(session, owner);
+    if (role.kind === "leader" && !session.local) role.onSessionMove?.(id);
     this.#movedSessionsByOwner.get(owner)?.delete(id);
     if (previousOwner === null || previousOwner === owner || tree.getEphemeralCount(id) === 0) return;
     if (previousOwner === this.#server) return this.#disconnectSession(id, "session moved");

@@ -148,12 +148,23 @@ export class AuditTrail {
   readonly #isLearner: boolean;
   /** In-flight writes by session, oldest first. */
   readonly #pendingBySession = new Map<bigint, AuditedRequest[]>();
+  /** The entries since `hold`, or null if entries are written immediately. */
+  #heldEntries: Parameters<AuditLog["write"]>[] | null = null;
 
   constructor(log: AuditLog, { options, tree, role }: ServerState) {
     this.#log = log;
     this.#access = options.access;
     this.#tree = tree;
     this.#isLearner = role.kind === "learner";
+  }
+
+  hold(): void {
+    this.#heldEntries = [];
+  }
+
+  release(): void {
+    for (const entry of this.#heldEntries ?? []) this.#log.write(...entry);
+    this.#heldEntries = null;
   }
 
   /**
@@ -293,7 +304,9 @@ export class AuditTrail {
   }
 
   #write(fields: AuditFields): void {
-    this.#log.write(formatAuditLine(fields), fields.result === "failure");
+    const [line, isFailure] = [formatAuditLine(fields), fields.result === "failure"];
+    if (this.#heldEntries === null) this.#log.write(line, isFailure);
+    else this.#heldEntries.push([line, isFailure]);
   }
 
   /** Returns the user names of the client's identities, including its IP address (AuthUtil.getUsers). */

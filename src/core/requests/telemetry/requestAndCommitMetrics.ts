@@ -161,6 +161,15 @@ export class RequestRecorder {
     if (txns !== null) txns.onAck(sid, zxid);
   }
 
+  /** Holds back the audit entries of transactions that may not be committed, until `releaseAuditLog`. */
+  holdAuditLog(): void {
+    this.#auditTrail?.hold();
+  }
+
+  releaseAuditLog(): void {
+    this.#auditTrail?.release();
+  }
+
   /** Records a committed transaction before it is applied to the tree. */
   recordCommit(proposal: Proposal): void {
     if (this.#auditTrail !== null) this.#auditTrail.onCommit(proposal);
@@ -190,7 +199,7 @@ export class RequestRecorder {
       this.#commitMetrics.recordCommit(isLocal, isLeader ? this.#proposedCount-- : pendingRequests.writes);
     }
     if (this.#ackSampler !== null) this.#ackSampler.recordCommit(zxid);
-    if (hooks.txns !== null) hooks.txns.onCommit(proposal);
+    if (hooks.txns !== null && this.#state.suspension === null) hooks.txns.onCommit(proposal);
     if (connection !== null && !connection.stale && monotonicMs - receivedMs >= this.slowLog.thresholdMs)
       this.slowLog.reportWrite(connection, proposal);
   }

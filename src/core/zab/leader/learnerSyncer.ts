@@ -187,10 +187,10 @@ export class LearnerSyncer {
   }
 
   /** Sends UPTODATE, which allows the learner to serve clients. */
-  sendUpToDate(learner: LearnerHandler): void {
+  sendUpToDate(learner: LearnerHandler, data: Uint8Array | null = null): void {
     learner.transitionTo("serving", this.#nowMs());
     this.#learners.renewDeadline(learner);
-    this.#learners.send(learner, PacketType.UPTODATE, -1n, null);
+    this.#learners.send(learner, PacketType.UPTODATE, -1n, data);
   }
 
   /** Called when the learner has disconnected. `phase` is the learner's last phase before the disconnect. */

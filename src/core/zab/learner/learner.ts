@@ -34,10 +34,12 @@ import {
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import {
   syncProgressIntervalMs,
+  type ConnectionRetention,
   type LearnerHistory,
   type ProposedTxn,
   type RoleListener,
 } from "../roleInterfaces.ts";
+import type { MoveSummary } from "../sessionMoves.ts";
 import { DigestChecker } from "./digestMismatch.ts";
 import { LearnerSync, type LearnerState, type LearnerSyncListener } from "./syncWithLeader.ts";
 
@@ -64,6 +66,10 @@ export interface LearnerBroadcastDeps {
   /** Handles the response to the oldest LEASE request. */
   onLeaseResponse(response: Uint8Array): void;
   onRevalidateResponse(sessionId: bigint, isValid: boolean, barrierZxid: bigint): void;
+  /** Handles the announcement that a session is resuming. */
+  onSessionMove?(sessionId: bigint): void;
+  /** Handles the leader's response to an ECHO that was sent at `sentMs`. */
+  onEcho?(sentMs: number): void;
   /** Completes the oldest pending sync request. */
   onSyncResponse(): void;
   /** Closes the connection and returns to leader election. */
@@ -144,6 +150,10 @@ export class LearnerBroadcast {
         return this.#deps.onPing(zxid, decodePingData(data));
       case PacketType.LEASE:
         return this.#deps.onLeaseResponse(data ?? emptyBytes);
+      case PacketType.MOVE:
+        return this.#deps.onSessionMove?.(zxid);
+      case PacketType.ECHO:
+        return this.#deps.onEcho?.(Number(zxid));
       case PacketType.PROPOSAL:
         return this.#handleProposal({ zxid, data: copyToSlab(data ?? emptyBytes) });
       case PacketType.COMMITANDACTIVATE:
@@ -321,6 +331,9 @@ const maxDialAttempts = 26;
  */
 const maxObserverDialAttempts = 10;
 
+/** A leader that confirms many syncs sends PINGs much more often than ECHO is needed. */
+const minEchoIntervalMs = 40;
+
 /**
  * The follower or observer role, from the first connection attempt until the leader is lost. `LearnerSync`
  * handles packets until UPTODATE, and `LearnerBroadcast` handles them afterward.
@@ -335,6 +348,12 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   leases: LeaseRenewer | null = null;
   /** The timeout that the leader has announced, or 0 if it has announced none. */
   leaderTimeoutMs = 0;
+  keepsConnections = false;
+  /**
+   * When this server sent the last packet that the leader is known to have received. Only updated if
+   * `keepsConnections` is true.
+   */
+  leaderContactMs = -Infinity;
   readonly master: LearnerMaster;
   readonly #history: LearnerHistory;
   readonly #network: LearnerNetwork;
@@ -360,6 +379,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   /** Time at which the leader's epoch was received. */
   #epochReceivedMs = 0;
   #progressReportedMs = 0;
+  #echoSentMs = -Infinity;
 
   constructor(
     state: LearnerState,
@@ -388,6 +408,10 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
 
   get server(): ZooKeeperServer | null {
     return this.#server;
+  }
+
+  get retention(): ConnectionRetention | null {
+    return this.#listener.retention ?? null;
   }
 
   /** Whether the leader has accepted a connection. */
@@ -556,11 +580,19 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
 
   // ---- sync and broadcast phases ----------------------------------------------------------------
 
-  onSyncComplete(proposals: readonly ProposedTxn[], committedCount: number): void {
+  onSyncComplete(
+    proposals: readonly ProposedTxn[],
+    committedCount: number,
+    moves: MoveSummary | null = null,
+  ): void {
     assert(this.#server === null, "learner is already serving");
+    this.keepsConnections = moves !== null;
+    this.leaderContactMs = this.#epochReceivedMs;
+    this.retention?.prepareRole(moves && { epoch: this.epoch, count: moves.count }, moves, false);
     const server = this.#listener.onEstablished({ kind: "learner", leader: this }, this.#sync.epoch);
     this.#server = server;
     this.leases = new LeaseRenewer(server, (type, zxid, data) => this.#write(type, zxid, data));
+    this.retention?.resumeClients(server);
     const { followerSyncTime, observerSyncTime } = server.metrics.summaries;
     (this.#isParticipant ? followerSyncTime : observerSyncTime).add(this.#nowMs() - this.#epochReceivedMs);
     server.recorder.logMetrics.isLearner = true;
@@ -617,6 +649,10 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   onPing(zxid: bigint, data: PingData | null): void {
     this.#commitDelayTracker.sample(this.#broadcast?.oldestZxid ?? null, this.#nowMs());
     this.leases?.onPing(zxid, data !== null);
+    if (this.keepsConnections && this.#nowMs() - this.#echoSentMs >= minEchoIntervalMs) {
+      this.#echoSentMs = this.#nowMs();
+      this.#write(PacketType.ECHO, BigInt(Math.floor(this.#echoSentMs)));
+    }
     if (data === null) return;
     this.leaderTimeoutMs = data.leaderTimeoutMs;
     for (const sessionId of data.movedSessionIds)
@@ -630,6 +666,15 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
 
   onRevalidateResponse(sessionId: bigint, isValid: boolean, barrierZxid: bigint): void {
     this.#activeServer.revalidator?.onResponse(sessionId, isValid, barrierZxid);
+  }
+
+  onEcho(sentMs: number): void {
+    this.leaderContactMs = sentMs;
+  }
+
+  onSessionMove(sessionId: bigint): void {
+    this.retention?.onMove();
+    this.#activeServer.connectHandler.onSessionMove(sessionId);
   }
 
   onSyncResponse(): void {

@@ -17,6 +17,7 @@ import { isMoreRecent, type StateSummary } from "../leader/epochAgreement.ts";
 import { readConfig, readTxnConfig } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { ProposedTxn, RoleListener, SyncHistory } from "../roleInterfaces.ts";
+import { decodeMoveSummary, encodeAckEpoch, type MoveSummary } from "../sessionMoves.ts";
 
 /** The state of a learner when it connects. */
 export interface LearnerState {
@@ -53,7 +54,10 @@ export interface LearnerState {
 }
 
 /** Callbacks to the learner being synchronized. Implementations must not call back synchronously. */
-export interface LearnerSyncListener extends Pick<RoleListener, "setLastSeenConfig" | "activateConfig"> {
+export interface LearnerSyncListener extends Pick<
+  RoleListener,
+  "setLastSeenConfig" | "activateConfig" | "retention"
+> {
   send(packet: QuorumPacket): void;
   /** Restarts the leader timeout after a local disk operation completes. */
   resetLeaderTimeout(): void;
@@ -61,7 +65,7 @@ export interface LearnerSyncListener extends Pick<RoleListener, "setLastSeenConf
    * Called when the learner is in sync. `proposals` have not been logged yet and must be processed like any
    * later proposal. The first `committedCount` of them are already committed.
    */
-  onSyncComplete(proposals: readonly ProposedTxn[], committedCount: number): void;
+  onSyncComplete(proposals: readonly ProposedTxn[], committedCount: number, moves?: MoveSummary | null): void;
   /**
    * Closes the connection and returns to leader election. If `isDirty` is true, the in-memory tree differs
    * from the log and snapshots, and must be reloaded before anything else happens.
@@ -422,7 +426,10 @@ export class LearnerSync {
   #sendAckEpoch(currentEpoch: number): void {
     this.#phase = "awaitingSync";
     const { needsSnapshot, lastLoggedZxid } = this.#state;
-    this.#send(PacketType.ACKEPOCH, needsSnapshot ? 0n : lastLoggedZxid, AckEpoch.encode({ currentEpoch }));
+    const moves = this.#listener.retention?.reportMoves(this.#epoch);
+    const data =
+      moves === undefined ? AckEpoch.encode({ currentEpoch }) : encodeAckEpoch(currentEpoch, moves);
+    this.#send(PacketType.ACKEPOCH, needsSnapshot ? 0n : lastLoggedZxid, data);
   }
 
   #handleSyncStart({ type, zxid }: QuorumPacket): void {
@@ -497,7 +504,7 @@ export class LearnerSync {
       case PacketType.NEWLEADER:
         return this.#handleNewLeader(packet);
       case PacketType.UPTODATE:
-        return this.#handleUpToDate();
+        return this.#handleUpToDate(data);
       default:
         return this.#fail(`unexpected ${packetTypeName(type)} packet`);
     }
@@ -599,15 +606,16 @@ export class LearnerSync {
     this.#history.writeEpoch("current", this.#epoch, done);
   }
 
-  #handleUpToDate(): void {
+  #handleUpToDate(data: Uint8Array | null): void {
     if (this.#phase !== "ready") return this.#fail("received UPTODATE before NEWLEADER");
+    const moves = (this.#listener.retention ?? null) === null ? null : decodeMoveSummary(data);
     // DIFFERS: ZooKeeper also activates an uncommitted configuration and propagates it in its votes.
     if (this.#leaderConfig !== null && this.proposedConfigVersion === null)
       this.#activateConfig(this.#leaderConfig, null, makeZxid(this.#epoch, 0));
     if (this.#isFinished()) return;
     this.#phase = "finished";
     this.#ackNewLeader();
-    this.#listener.onSyncComplete(this.#buffer.txns, this.#buffer.committedCount);
+    this.#listener.onSyncComplete(this.#buffer.txns, this.#buffer.committedCount, moves);
   }
 
   #isFinished(): boolean {

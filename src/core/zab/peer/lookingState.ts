@@ -133,7 +133,9 @@ export class LookingState {
       },
     );
     this.repairCooldown = new RepairCooldown(history.data, (message) => io.report("error", message), clock);
-    this.#readOnlyService = new ReadOnlyService(readOnlyModeEnabled, tickTimeMs, io);
+    this.#readOnlyService = new ReadOnlyService(readOnlyModeEnabled, tickTimeMs, io, () =>
+      history.data.dropSuspendedClients("timeout"),
+    );
   }
 
   get nextDueMs(): number {

@@ -55,6 +55,10 @@ export interface PeerOptions {
   readonly queryOracle?: (() => boolean) | null;
   /** Whether to serve reads while there is no leader (readonlymode.enabled). */
   readonly readOnlyModeEnabled: boolean;
+  /** Whether client connections survive an election where that is provably safe (zabra.keepConnections). */
+  readonly keepConnections: boolean;
+  /** Whether a leader accepts client connections. */
+  readonly leaderServes: boolean;
 }
 
 /**

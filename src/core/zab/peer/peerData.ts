@@ -2,6 +2,7 @@ import type { ZabraError } from "../../../util/zabraError.ts";
 import type { RestoredState } from "../../requests/maintenance/loadRestoredState.ts";
 import type { TreeLoader } from "../../requests/maintenance/treeAndSessionRecovery.ts";
 import type { SessionTimeouts } from "../../requests/sessions/sessionTracker.ts";
+import type { DropReason, SuspendedClients } from "../../requests/suspendedClients.ts";
 import { createCommittedLogAppender, type CommittedLog } from "../../storage/committedLog.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { DataLossReason } from "../election/types.ts";
@@ -58,6 +59,8 @@ export class PeerData {
   #hasLostLogs = false;
   /** Hooks for an observer that does not appear in the ensemble's configuration. Null on any other server. */
   unlistedObserver: UnlistedObserverHooks | null = null;
+  /** The clients that are waiting for the next role. They see every transaction that is applied meanwhile. */
+  suspendedClients: SuspendedClients | null = null;
 
   /**
    * @param loader Must already be set up to add the transactions it loads to `committedLog` (see
@@ -77,6 +80,11 @@ export class PeerData {
     this.epochs = epochs;
     this.lastZxid = lastZxid;
     this.loader = loader;
+  }
+
+  dropSuspendedClients(reason: DropReason): void {
+    this.suspendedClients?.dropAll(reason);
+    this.suspendedClients = null;
   }
 
   /** Replaces all of this peer's data with a restored state. */
@@ -134,7 +142,8 @@ export class PeerData {
     const { zxid, data } = proposal;
     if (zxid <= this.lastZxid) return;
     this.loader.shouldCompareDigests = isExact;
-    this.loader.applyTxn(data, 0, data.length);
+    const clients = this.suspendedClients;
+    this.loader.applyTxn(data, 0, data.length, clients === null ? undefined : (txn) => clients.tryApply(txn));
     this.loader.shouldCompareDigests = true;
     this.lastZxid = zxid;
     this.unlistedObserver?.onApplied(proposal, isExact);

@@ -62,6 +62,6 @@ export interface LearnerTransport extends LeaderNetwork {
 export interface ClientListenerControl {
   /** Creates a server for the role, backed by the current tree, and starts accepting clients. */
   startServing(role: Role, mode: "leader" | "follower" | "observer" | "read-only"): ZooKeeperServer;
-  /** Stops accepting clients. The existing client connections are already closed when this is called. */
+  /** Stops accepting clients. The existing client connections are already closed or suspended. */
   stopServing(): void;
 }

@@ -26,8 +26,16 @@ export class ReadOnlyService {
    */
   readonly #endedSessionIds = new LargeSet<bigint>();
 
+  readonly #beforeStart: (() => void) | undefined;
+
   /** @param isEnabled If false, the service never starts. */
-  constructor(isEnabled: boolean, tickTimeMs: number, io: Pick<PeerIo, "clientListener" | "report">) {
+  constructor(
+    isEnabled: boolean,
+    tickTimeMs: number,
+    io: Pick<PeerIo, "clientListener" | "report">,
+    beforeStart?: () => void,
+  ) {
+    this.#beforeStart = beforeStart;
     this.#gracePeriodMs = isEnabled ? Math.max(minGracePeriodMs, tickTimeMs) : Number.POSITIVE_INFINITY;
     this.#io = io;
   }
@@ -71,6 +79,7 @@ export class ReadOnlyService {
     }
     this.#startMs = Number.POSITIVE_INFINITY;
     assert(this.#server === null, "read-only server is already running");
+    this.#beforeStart?.();
     const role = { kind: "readOnly", endedSessionIds: this.#endedSessionIds } as const;
     this.#server = this.#io.clientListener.startServing(role, "read-only");
     this.#io.report(

@@ -186,6 +186,16 @@ export const electionSettings = {
       "servers default to `0`. So do servers with `localSessionsEnabled`, because an election ends local " +
       "sessions.",
   },
+  "zabra.keepConnections": {
+    kind: "prop",
+    type: "boolean",
+    default: false,
+    addedIn: "Zabra",
+    description:
+      "Whether the clients of followers and observers [keep their connections](../design/failover.md) " +
+      "through an election. Set it on every member. If `false`, an election disconnects all clients, as in " +
+      "ZooKeeper.",
+  },
   "leader.maxTimeToWaitForEpoch": {
     kind: "prop",
     type: "int",

@@ -225,6 +225,11 @@ export class ClientSession {
     this.#onConnectionLoss(delayMs, sid);
   }
 
+  /** Delays what the client sends on its current connection. A new connection is not affected. */
+  stallConnection(durationMs: number): void {
+    this.#transport?.stall(durationMs);
+  }
+
   /** Sends closeSession. The next connection starts a new session, whether or not a reply arrives. */
   close(): void {
     if (this.#isClosing) return;

@@ -46,6 +46,7 @@ const readResumeDelayMs = 2;
  * disconnected.
  */
 export class ClientTransport {
+  static readonly #byConnection = new WeakMap<ClientConnection, ClientTransport>();
   readonly connection: ClientConnection;
   readonly process: SimulatedProcess;
   readonly #core: ZooKeeperServer;
@@ -54,6 +55,7 @@ export class ClientTransport {
   #lastArrivalMs = 0;
   /** Input that arrived while the server was not reading from the connection, in order. */
   readonly #bufferedInputs: (() => void)[] = [];
+  #isReadScheduled = false;
 
   constructor(
     process: SimulatedProcess,
@@ -67,6 +69,34 @@ export class ClientTransport {
     this.connection = connection;
     this.#time = time;
     this.#random = random;
+    ClientTransport.#byConnection.set(connection, this);
+  }
+
+  static find(connection: ClientConnection): ClientTransport | undefined {
+    return ClientTransport.#byConnection.get(connection);
+  }
+
+  /** The server that has the connection, which may be a successor of the one that accepted it. */
+  get #server(): ZooKeeperServer | null {
+    // A process of the previous release has no `clientServer`.
+    const server = this.process.clientServer ?? this.process.core;
+    if (!this.process.isAlive || server === null) return null;
+    return server === this.#core || (!this.connection.stale && server.clients === this.#core.clients)
+      ? server
+      : null;
+  }
+
+  /** Delays everything that the client sends on this connection from now on, including its close. */
+  stall(durationMs: number): void {
+    this.#lastArrivalMs = Math.max(this.#lastArrivalMs, this.#time.nowMs + durationMs);
+  }
+
+  /** See `Effects.unread`. */
+  unread(frames: readonly Uint8Array[]): void {
+    this.#bufferedInputs.unshift(
+      ...frames.map((frame) => () => this.process.handleFrame(this.connection, frame)),
+    );
+    this.#scheduleRead();
   }
 
   send(bytes: Uint8Array): void {
@@ -74,7 +104,7 @@ export class ClientTransport {
   }
 
   end(): void {
-    this.#scheduleInput(() => this.#core.onDisconnect(this.connection));
+    this.#scheduleInput(() => this.#server?.onDisconnect(this.connection));
   }
 
   #scheduleInput(input: () => void): void {
@@ -85,7 +115,7 @@ export class ClientTransport {
   #deliver(input: () => void): void {
     const waitMs = this.process.pausedUntilMs - this.#time.nowMs;
     if (waitMs > 0) return void this.#time.schedule(waitMs, () => this.#deliver(input));
-    if (!this.process.isAlive || this.process.core !== this.#core) return;
+    if (this.#server === null) return;
     if (this.#bufferedInputs.length > 0) return void this.#bufferedInputs.push(input);
     if (!this.connection.paused) return this.process.handleInput(input);
     this.#bufferedInputs.push(input);
@@ -93,14 +123,17 @@ export class ClientTransport {
   }
 
   #scheduleRead(): void {
+    if (this.#isReadScheduled) return;
+    this.#isReadScheduled = true;
     this.#time.schedule(readResumeDelayMs, () => {
+      this.#isReadScheduled = false;
       const { connection } = this;
       while (
         this.#bufferedInputs.length > 0 &&
         !connection.paused &&
         this.process.pausedUntilMs <= this.#time.nowMs
       ) {
-        if (!this.process.isAlive || this.process.core !== this.#core) return;
+        if (this.#server === null) return;
         const [input] = this.#bufferedInputs.splice(0, 1);
         this.process.handleInput(input);
       }

@@ -11,11 +11,13 @@ import {
   sendInvalidLearnerPackets,
 } from "./protocolFaults.ts";
 import {
+  abandonConnections,
   crashDuringCatchUp,
   crashLeaderBeforeSync,
   deposeLeader,
   floodIsolatedLeader,
   injectFaultIntoBareMajority,
+  interruptWrites,
   restartUnnoticed,
   strandClients,
 } from "./scenarios.ts";
@@ -124,6 +126,8 @@ export class FaultInjector {
       staleLeader: {
         floodIsolatedLeader: () => floodIsolatedLeader(cluster, clients),
         strandClients: () => strandClients(cluster, clients),
+        interruptWrites: () => interruptWrites(cluster, clients),
+        abandonConnections: () => abandonConnections(cluster, clients),
         wipeUnnoticed: () => restartUnnoticed(cluster, (sid) => dataFaults.wipe(sid)),
       },
       releases: {

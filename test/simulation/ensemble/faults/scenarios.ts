@@ -169,6 +169,80 @@ export function strandClients(cluster: Cluster, clients: readonly SimulatedClien
   cluster.schedule(2 * clientStepMs, () => separateFromMajority(cluster, minoritySids, durationMs));
 }
 
+/**
+ * Makes the clients abandon connections whose close, and possibly their last writes, arrive much later. The
+ * writes can also be delayed between a learner and the leader. After the clients have resumed their sessions,
+ * the leader often fails once or twice, so that no leader knows which connection is current.
+ */
+export function abandonConnections(cluster: Cluster, clients: readonly SimulatedClient[]): void {
+  const { random } = cluster;
+  const leaderSid = cluster.getLeaderSid();
+  const learnerSid = random.shuffle(cluster.getSidsExcept(leaderSid)).at(0) ?? leaderSid;
+  const failLeader = (): void => cluster.killAndRestart(cluster.getLeaderSid(), 600);
+  // Only a long session waits for the whole election.
+  for (const { session } of clients)
+    if (random.chance(0.5)) session.replace(cluster.settings.server.maxSessionTimeoutMs, learnerSid);
+    else session.reconnect(0, learnerSid);
+  cluster.schedule(clientStepMs, () => {
+    // A learner that misses an election also misses the moves that follow it.
+    const isLate = random.chance(0.3);
+    const moveMs = isLate ? 350 : 5;
+    if (isLate) {
+      failLeader();
+      cluster.isolate([learnerSid], moveMs + 2 * clientStepMs);
+    } else if (random.chance(0.6)) {
+      cluster.partition([learnerSid], [leaderSid], 1000);
+      if (random.chance(0.5)) cluster.partition([leaderSid], [learnerSid], 1000);
+    }
+    for (const client of clients) {
+      const stall = (): void => client.session.stallConnection(500 + random.nextInt(2500));
+      const areWritesDelayed = random.chance(0.5);
+      if (areWritesDelayed) stall();
+      client.repeat("set", 1);
+      cluster.schedule(moveMs, () => {
+        if (!areWritesDelayed) stall();
+        client.session.reconnect(0, random.shuffle(cluster.getSidsExcept(learnerSid)).at(0));
+        cluster.schedule(clientStepMs, () => client.repeat("get", 1));
+      });
+    }
+    if (random.chance(0.8))
+      cluster.schedule(moveMs + 2 * clientStepMs + random.nextInt(200), () => {
+        failLeader();
+        cluster.getProcess(learnerSid)?.dropConnections();
+      });
+  });
+}
+
+/**
+ * Interrupts a learner while its clients have requests at every stage between forwarding and commit. Either the
+ * learner loses its connection, or the leader fails. The learner can also miss the election, after it alone has
+ * logged the last proposals.
+ */
+export function interruptWrites(cluster: Cluster, clients: readonly SimulatedClient[]): void {
+  const { random } = cluster;
+  const leaderSid = cluster.getLeaderSid();
+  const [learnerSid = leaderSid, ...otherSids] = random.shuffle(cluster.getSidsExcept(leaderSid));
+  for (const { session } of clients) session.replace(cluster.settings.server.maxSessionTimeoutMs, learnerSid);
+  cluster.schedule(clientStepMs, () => {
+    const kind = random.nextInt(3);
+    if (kind === 0) for (const sid of [leaderSid, ...otherSids]) cluster.slowDiskSids.add(sid);
+    if (kind === 1) cluster.partition([leaderSid], otherSids, 100);
+    for (const client of clients) {
+      if (random.chance(0.3)) client.repeat("sync", 1);
+      client.repeat("set", 1 + random.nextInt(3));
+    }
+    cluster.schedule(random.next() * (kind === 0 ? 4 : 10), () => {
+      cluster.getProcess(learnerSid)?.dropConnections();
+      if (kind === 0) return cluster.schedule(300, () => cluster.slowDiskSids.clear());
+      for (const sid of otherSids) cluster.getProcess(sid)?.dropConnections();
+      if (kind === 2) return cluster.killAndRestart(leaderSid, 600);
+      cluster.kill(leaderSid);
+      cluster.schedule(800, () => cluster.restart(leaderSid));
+      cluster.isolate([learnerSid], 300 + random.nextInt(400));
+    });
+  });
+}
+
 /** Partitions a minority from the majority. Only the majority notices immediately. */
 function separateFromMajority(cluster: Cluster, minoritySids: readonly bigint[], durationMs: number): void {
   cluster.isolate(minoritySids, durationMs);

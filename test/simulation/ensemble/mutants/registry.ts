@@ -1,3 +1,4 @@
+import { failoverMutants } from "./failover.ts";
 import type { Mutants } from "./mutant.ts";
 import { electionMutants, reconfigurationMutants, syncMutants } from "./quorum.ts";
 import { regressionMutants } from "./regressions.ts";
@@ -12,6 +13,7 @@ export const mutants: Mutants = {
   ...electionMutants,
   ...staleReadMutants,
   ...regressionMutants,
+  ...failoverMutants,
   ...reconfigurationMutants,
   ...repairMutants,
   ...serviceMutants,

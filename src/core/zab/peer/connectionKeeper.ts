@@ -1,0 +1,81 @@
+import type { Clock } from "../../clock.ts";
+import { dropConnection, SuspendedClients } from "../../requests/suspendedClients.ts";
+import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
+import type { ConnectionRetention } from "../roleInterfaces.ts";
+import type { MoveCount, MoveSummary } from "../sessionMoves.ts";
+import type { PeerData } from "./peerData.ts";
+
+/**
+ * Decides whether a member's client connections survive an election (zabra.keepConnections). See
+ * docs/design/failover.md.
+ *
+ *     learner role ends -> suspended -> prepareRole -> resumeClients, or dropped at any point before that
+ */
+export class ConnectionKeeper implements ConnectionRetention {
+  readonly #data: PeerData;
+  readonly #clock: Clock;
+  readonly #canLeaderServe: boolean;
+  /** The moves of the last role that served clients. Null if its leader announced none. */
+  #moves: MoveCount | null = null;
+
+  constructor(data: PeerData, clock: Clock, canLeaderServe: boolean) {
+    this.#clock = clock;
+    this.#data = data;
+    this.#canLeaderServe = canLeaderServe;
+  }
+
+  get nextDueMs(): number {
+    return this.#data.suspendedClients?.nextDueMs ?? Infinity;
+  }
+
+  tick(): void {
+    this.#data.suspendedClients?.tick();
+  }
+
+  /**
+   * Suspends the clients of a role that has ended, or disconnects them.
+   * @param leaderContactMs See `Learner.leaderContactMs`.
+   */
+  onRoleEnd(server: ZooKeeperServer, isDirty: boolean, leaderContactMs: number): void {
+    const isLearner = server.role.kind === "learner";
+    if (isLearner && !isDirty && this.#moves !== null) {
+      this.#data.suspendedClients = new SuspendedClients(server, this.#clock, leaderContactMs);
+      return;
+    }
+    server.stopped = true;
+    const learnerReason = isDirty ? "history_replaced" : "no_proof";
+    for (const connection of Array.from(server.connections))
+      dropConnection(server, connection, isLearner ? learnerReason : "leader_role");
+  }
+
+  reportMoves(leaderEpoch: number | null): MoveCount {
+    if (this.#moves?.epoch === leaderEpoch) {
+      // The leader may still hold the forwarded writes, and this member is about to acknowledge proposals
+      // without receiving the moves that precede them.
+      this.#moves = null;
+      this.#data.dropSuspendedClients("no_proof");
+    }
+    // After a later NEWLEADER, that epoch may have been established without this member serving in it.
+    return this.#moves?.epoch === this.#data.epochs.current ? { ...this.#moves } : { epoch: 0, count: 0 };
+  }
+
+  prepareRole(moves: MoveCount | null, summary: MoveSummary | null, isLeader: boolean): void {
+    this.#moves = moves;
+    const movedSessionIds = summary?.movedSessionIds ?? null;
+    if (movedSessionIds === null) return this.#data.dropSuspendedClients("no_proof");
+    if (isLeader && !this.#canLeaderServe) return this.#data.dropSuspendedClients("leader_role");
+    const clients = this.#data.suspendedClients;
+    for (const sessionId of movedSessionIds) clients?.onSessionMoved(sessionId);
+    clients?.prepareResume();
+  }
+
+  resumeClients(server: ZooKeeperServer): void {
+    const clients = this.#data.suspendedClients;
+    this.#data.suspendedClients = null;
+    clients?.resume(server);
+  }
+
+  onMove(): void {
+    if (this.#moves !== null) this.#moves.count++;
+  }
+}
