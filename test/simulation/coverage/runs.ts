@@ -4,7 +4,7 @@ import { EnsembleSimulation } from "../ensemble/simulation.ts";
 import { installMemoryPool } from "../ensemble/wasmMemoryPool.ts";
 
 /**
- * Runs the storage, readiness and restore test suites, and then `seedCount` seeds of the ensemble simulation.
+ * Runs the test suites that simulate specific scenarios, and then `seedCount` seeds of the ensemble simulation.
  * Returns the failure messages.
  */
 export async function runSimulations(
@@ -18,6 +18,9 @@ export async function runSimulations(
   await import("../readiness.test.ts");
   await import("../restore.test.ts");
   await import("../ensembleRestore.test.ts");
+  await import("../leaderWithoutLeases.test.ts");
+  await import("../memberRestart.test.ts");
+  await import("../silentLeader.test.ts");
   const failedCount = await new Promise<number>((resolve) => mocha.run(resolve));
   const failures = failedCount === 0 ? [] : [`${failedCount} disk simulations failed`];
   const resetMemoryPool = installMemoryPool();

@@ -39,6 +39,7 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
   },
   "Called only by the offline commands": {
     "storage/logReader.ts": ["classifyTailStrictly"],
+    "storage/logDirectoryId.ts": ["hasCompleteLogs"],
     "tree/dataTree.ts": ["findHighSequenceCounters"],
   },
   "Used only by a standalone server or `zabra observe`; the simulator runs only ensemble members": {
@@ -81,7 +82,7 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "zab/peer/learnerManager.ts": ["onCandidacy"],
     // Reaching this code requires a snapshot that is aborted for lack of memory.
     "storage/errors.ts": ["constructor_2"],
-    // Reaching this code requires two servers with the same ID.
-    "zab/leader/learnerAdmissionAndTimeouts.ts": ["getHost"],
+    // Reaching this code requires a corrupt newest snapshot together with a possible gap between two logs.
+    "storage/startupRecovery.ts": ["onPossibleGap"],
   },
 };

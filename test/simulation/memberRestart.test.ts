@@ -1,0 +1,137 @@
+import { expect } from "chai";
+import { OpCode } from "../../protocol/opcodes.ts";
+import { CreateSessionRequest } from "../../protocol/records/client.ts";
+import { directoryIdFileName } from "../../src/core/storage/fileNames.ts";
+import { findRecordOffsets, listLogs } from "./ensemble/dataFiles.ts";
+import { DiskCorruptor } from "./ensemble/faults/diskFaults.ts";
+import { IdleEnsemble } from "./ensemble/idleEnsemble.ts";
+import { SeededRandom } from "./random.ts";
+import { SimulatedDisk } from "./simulatedDisk.ts";
+
+const dirs = { snapshots: "/data/version-2", logs: "/logs/version-2" };
+const idPath = `${dirs.logs}/${directoryIdFileName}`;
+
+async function waitUntilServing(ensemble: IdleEnsemble) {
+  while ([...ensemble.processes.values()].some(({ core }) => core === null)) await ensemble.advance(10);
+  await ensemble.advance(50);
+}
+
+/** Advances in steps, because a starting or stopping process schedules its timers asynchronously. */
+async function advance(ensemble: IdleEnsemble, durationMs: number) {
+  for (let ms = 0; ms < durationMs; ms += 50) await ensemble.advance(50);
+}
+
+/** Starts three servers with separate log directories, commits some writes, and picks a follower. */
+async function setUp() {
+  const ensemble = new IdleEnsemble(1, {}, dirs.logs);
+  await waitUntilServing(ensemble);
+  const leader = ensemble.leader ?? expect.fail("no leader");
+  const sid = [...ensemble.processes.keys()].find((candidate) => candidate !== leader.sid) ?? 0n;
+  const getMember = () => ensemble.processes.get(sid) ?? expect.fail("no member");
+  let nextSessionId = 1n;
+  const write = async () => {
+    const body = CreateSessionRequest.encode({ timeOut: 1e8 });
+    for (let i = 0; i < 5; i++)
+      leader.handleInput(() =>
+        leader.core?.leaderWrites?.propose(OpCode.createSession, nextSessionId++, body, null),
+      );
+    await ensemble.advance(500);
+  };
+  await write();
+  /** Stops the follower, changes its disk, and starts it where it cannot reach the other members. */
+  const restartAlone = async (isGraceful: boolean, changeDisk: (disk: SimulatedDisk) => unknown) => {
+    const member = getMember();
+    if (isGraceful) await Promise.all([member.stop(), advance(ensemble, 1000)]);
+    member.kill(false);
+    member.disk.onOperation = null;
+    const disk = member.disk.crash(new SeededRandom(1), true);
+    await changeDisk(disk);
+    ensemble.isolate(sid);
+    ensemble.start(sid, disk);
+    await advance(ensemble, 1000);
+    return getMember().data ?? expect.fail("the member did not start");
+  };
+  const rejoin = async () => {
+    ensemble.network.healAll();
+    await ensemble.advance(8000);
+    return getMember().core?.lastProcessedZxid;
+  };
+  return { ensemble, leader, sid, getMember, write, restartAlone, rejoin, zxid: getMember().data?.lastZxid };
+}
+
+function discardLogs(disk: SimulatedDisk) {
+  disk.unmount(dirs.logs);
+  return disk.makeDirectory(dirs.logs);
+}
+
+describe("a simulated member that restarts", () => {
+  it("keeps its writes if its log directory is discarded after a graceful stop", async () => {
+    const { restartAlone, rejoin, zxid } = await setUp();
+    const { dataLoss, lastZxid } = await restartAlone(true, discardLogs);
+    expect({ dataLoss, lastZxid }).to.deep.equal({ dataLoss: null, lastZxid: zxid });
+    expect(await rejoin()).to.equal(zxid);
+  });
+
+  it("distrusts its data if its log directory is discarded after a crash", async () => {
+    const { restartAlone, rejoin, zxid } = await setUp();
+    const data = await restartAlone(false, discardLogs);
+    expect(data.dataLoss).to.equal("lostLogs");
+    expect(await rejoin()).to.equal(zxid);
+    expect(data.dataLoss).to.equal(null);
+  });
+
+  for (const isGraceful of [true, false])
+    it(`trusts logs that were moved without their ID after a ${isGraceful ? "graceful stop" : "crash"}`, async () => {
+      const { restartAlone, zxid } = await setUp();
+      const { dataLoss, lastZxid } = await restartAlone(isGraceful, (disk) => disk.eraseFile(idPath));
+      expect({ dataLoss, lastZxid }).to.deep.equal({ dataLoss: null, lastZxid: zxid });
+    });
+
+  it("distrusts a stale copy of its newest log, even after another restart", async () => {
+    const { restartAlone, rejoin, zxid } = await setUp();
+    const data = await restartAlone(true, (disk) => {
+      const { name, bytes } = listLogs(disk, dirs).at(-1) ?? expect.fail("no log");
+      disk.putFile(`${dirs.logs}/${name}`, bytes.slice(0, findRecordOffsets(bytes)[2]));
+      disk.eraseFile(idPath);
+    });
+    expect(data.dataLoss).to.equal("lostLogs");
+    expect((await restartAlone(false, () => undefined)).dataLoss).to.equal("lostLogs");
+    expect(await rejoin()).to.equal(zxid);
+  });
+
+  it("repairs corrupt data once, and then waits for an hour before it repairs itself again", async () => {
+    const { ensemble, write, restartAlone, rejoin, zxid } = await setUp();
+    const corrupt = (disk: SimulatedDisk) =>
+      new DiskCorruptor(new SeededRandom(1), dirs).corruptAllSnapshots(disk);
+    expect((await restartAlone(false, corrupt)).dataLoss).to.equal("corrupt");
+    expect(await rejoin()).to.equal(zxid);
+    await write();
+    const data = await restartAlone(false, corrupt);
+    expect(await rejoin()).to.equal(undefined);
+    await ensemble.advance(3_500_000);
+    expect(data.repairTimesMs).to.have.length(1);
+    await ensemble.advance(110_000);
+    expect(data.repairTimesMs).to.have.length(2);
+  });
+
+  it("rejoins before syncLimit although the leader considers its old connection open", async () => {
+    const ensemble = new IdleEnsemble(1, { syncLimit: 40 });
+    await waitUntilServing(ensemble);
+    const member = [...ensemble.processes.values()].find((process) => process !== ensemble.leader);
+    if (member === undefined) expect.fail("no follower");
+    member.abandonSockets();
+    ensemble.restart(member.sid);
+    await advance(ensemble, 4000);
+    expect(ensemble.processes.get(member.sid)?.core?.role.kind).to.equal("learner");
+  });
+
+  it("is not displaced by a second server with the same ID", async () => {
+    const { ensemble, sid, getMember } = await setUp();
+    const original = getMember();
+    const { core } = original;
+    ensemble.start(sid, new SimulatedDisk());
+    await advance(ensemble, 30_000);
+    expect(original.core).to.equal(core);
+    expect(getMember().core).to.equal(null);
+  });
+});
