@@ -4,13 +4,21 @@
 //
 // The output is dist/zabra-<platform>. It uses the current Node executable if the platform and version match,
 // and otherwise downloads Node from the npm registry.
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { bundleToFile } from "./bundleModules.mjs";
-import { fetchNode, fuse, getCurrentNode, hostPlatform, UserError } from "./nodeBinary.mjs";
+import { canRun, runCommand, runMain } from "./commands.mjs";
+import {
+  fetchNode,
+  findEndOfLife,
+  fuse,
+  getCurrentNode,
+  getExecutableSuffix,
+  hostPlatform,
+} from "./nodeBinary.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const postjectCli = join(root, "node_modules", "postject", "dist", "cli.js");
@@ -53,18 +61,6 @@ async function buildBlob(buildDir, nodePath, isCrossBuild) {
   runQuietly(nodePath, ["--experimental-sea-config", "sea.json"], buildDir);
 }
 
-/**
- * Re-signs the executable, because injecting the blob invalidates Node's signature and macOS rejects invalid
- * signatures. Returns "" on success, or instructions for manual signing on failure.
- */
-function signExecutable(file) {
-  const { status } = spawnSync("codesign", ["--sign", "-", file], { stdio: "inherit" });
-  return status === 0
-    ? ""
-    : "macOS only runs signed executables; sign this one on a Mac with: codesign --sign - " +
-        `${basename(file)}\n`;
-}
-
 async function main() {
   const { values } = parseArgs({ options: { platform: { type: "string" }, node: { type: "string" } } });
   const platform = values.platform ?? hostPlatform;
@@ -73,6 +69,12 @@ async function main() {
   const targetNode = isCurrentNode
     ? getCurrentNode()
     : fetchNode(platform, values.node ?? process.versions.node, cacheDir);
+  const endOfLife = findEndOfLife(targetNode.version);
+  if (endOfLife !== null)
+    process.stderr.write(
+      `warning: Node ${targetNode.version} reached its end of life on ${endOfLife}, and receives no security ` +
+        "fixes; embed a supported version with --node\n",
+    );
   // Build the blob with the target's Node version, because the blob format differs between versions.
   const hostNodePath =
     targetNode.version === process.versions.node
@@ -80,7 +82,9 @@ async function main() {
       : fetchNode(hostPlatform, targetNode.version, cacheDir).path;
   execFileSync(process.execPath, [join(root, "scripts/buildIfNeeded.mjs")], { stdio: "inherit" });
 
-  const outputFile = join("dist", `zabra-${platform}${platform.startsWith("win32") ? ".exe" : ""}`);
+  const outputFile = join("dist", `zabra-${platform}${getExecutableSuffix(platform)}`);
+  const isMacOs = platform.startsWith("darwin");
+  let shouldSign = false;
   mkdirSync(cacheDir, { recursive: true });
   const buildDir = mkdtempSync(join(cacheDir, "build-"));
   try {
@@ -88,7 +92,10 @@ async function main() {
     await buildBlob(buildDir, hostNodePath, isCrossBuild);
     copyFileSync(targetNode.path, executable);
     chmodSync(executable, 0o755);
-    const segmentArgs = platform.startsWith("darwin") ? ["--macho-segment-name", "NODE_SEA"] : [];
+    // Injecting the blob invalidates Node's signature, and macOS kills a program with an invalid signature.
+    // Only macOS has codesign.
+    shouldSign = isMacOs && canRun("codesign", "--remove-signature", executable);
+    const segmentArgs = isMacOs ? ["--macho-segment-name", "NODE_SEA"] : [];
     runQuietly(process.execPath, [
       postjectCli,
       executable,
@@ -97,18 +104,16 @@ async function main() {
       ...postjectArgs,
       ...segmentArgs,
     ]);
+    if (shouldSign) runCommand(["codesign", "--sign", "-", "--force", executable]);
     renameSync(executable, join(root, outputFile));
   } finally {
     rmSync(buildDir, { recursive: true, force: true });
   }
-  const signingHint = platform.startsWith("darwin") ? signExecutable(join(root, outputFile)) : "";
+  const signingHint =
+    isMacOs && !shouldSign
+      ? `macOS only runs signed executables; sign this one on a Mac with: codesign --sign - --force ${basename(outputFile)}\n`
+      : "";
   process.stdout.write(`${outputFile} contains Zabra and Node ${targetNode.version}\n${signingHint}`);
 }
 
-try {
-  await main();
-} catch (error) {
-  if (!(error instanceof UserError)) throw error;
-  process.stderr.write(`${error.message}\n`);
-  process.exitCode = 1;
-}
+await runMain(main);

@@ -14,11 +14,13 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
+import { formatBuildVersion, readRevision } from "./buildVersion.mjs";
 import { buildBrowserClient, buildConsole } from "./bundleConsole.mjs";
 import { bundleModules, bundleToFile } from "./bundleModules.mjs";
 import { copyTypes } from "./copyTypes.mjs";
 import { copyToLegacyPaths, linkLegacyChecks } from "./legacyPaths.mjs";
 import { collectLicenses } from "./licenses.mjs";
+import { buildInstalledSbom, listBundledComponents, writeSbom } from "./sbom.mjs";
 import { buildSingleScript } from "./singleScript.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -27,7 +29,8 @@ const distDir = join(root, "dist");
 const stagingDir = join(distDir, "staging");
 const binDir = join(stagingDir, "bin");
 const packageDir = join(stagingDir, "package");
-const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+const version = formatBuildVersion(manifest.version, readRevision(root));
 
 function runNode(args, options = {}) {
   return promisify(execFile)(process.execPath, args, { cwd: root, ...options });
@@ -92,6 +95,7 @@ async function buildPackage() {
     input: { index: "src/index.ts", testing: "src/testing/startTestServer.ts" },
     first: "server",
     rest: "later",
+    define: { PACKAGE_VERSION: JSON.stringify(version) },
     externalFiles: { [errorsModule]: "./errors.js", [clientModule]: "./client.js" },
   });
   // A client-only application loads no server code, and a server loads only the client's error classes.
@@ -152,6 +156,11 @@ for (const dir of [binDir, packageDir]) {
 await buildLauncher();
 const modules = [...(await buildConsole()), ...(await buildPrograms()), ...(await buildPackage())];
 writeFileSync(join(distDir, "licences.txt"), collectLicenses(modules));
+// Scanners cannot recognize packages inside a bundle. The npm package and the image both contain dist/bin.
+writeSbom(
+  join(binDir, "zabra.cdx.json"),
+  buildInstalledSbom({ ...manifest, version }, listBundledComponents(root)),
+);
 await compilation;
 copyPackageTypes();
 copyToLegacyPaths(root);

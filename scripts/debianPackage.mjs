@@ -13,7 +13,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { UserError } from "./nodeBinary.mjs";
+import { UserError } from "./commands.mjs";
+import { writeSbom } from "./sbom.mjs";
 
 /** Debian architecture names, keyed by Node platform. */
 export const architectures = { "linux-x64": "amd64", "linux-arm64": "arm64" };
@@ -112,6 +113,7 @@ function writePackageFiles(stagingDir, inputs) {
     cpSync(join(root, "dist", "bin", name), preparePath(`${libDir}/${name}`));
   for (const name of ["zkServer.sh", "zkCli.sh", "zkCleanup.sh"])
     symlinkSync(`../../../lib/zabra/${name}`, preparePath(`usr/share/zookeeper/bin/${name}`));
+  writeSbom(preparePath(`${libDir}/zabra.cdx.json`), inputs.sbom);
   // Kerberos support requires koffi next to the single executable.
   for (const file of listKoffiFiles(platform))
     writeFileSync(

@@ -6,3 +6,4 @@ export interface NodeBinary {
 /** The current platform, such as `linux-x64`. */
 export const hostPlatform: string;
 export function fetchNode(platform: string, versionPrefix: string, cacheDir: string): NodeBinary;
+export function findEndOfLife(version: string, now?: Date): string | null;

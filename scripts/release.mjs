@@ -1,11 +1,9 @@
 // Builds all release artifacts for the version in package.json into dist/release.
 //
-//   npm run release [-- package file deb image chart]
+//   npm run release [-- package file deb image chart platform-packages portable-packages] [--platform NAME]
 //
 // Nothing is published. If an artifact fails to build, the script reports the error, builds the remaining
 // artifacts, and exits with code 1.
-import { spawnSync } from "node:child_process";
-import { createHash } from "node:crypto";
 import {
   copyFileSync,
   existsSync,
@@ -16,74 +14,79 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { canRun, getNpmCommand, runCommand, runMain, UserError } from "./commands.mjs";
 import { architectures, buildDebianPackage, findMaintainer } from "./debianPackage.mjs";
-import { fetchNode, hostPlatform, UserError } from "./nodeBinary.mjs";
 import {
+  checkPlatform,
+  fetchNode,
+  fetchNodeLicense,
+  findEndOfLife,
+  getExecutableSuffix,
+  hostPlatform,
+} from "./nodeBinary.mjs";
+import { buildPlatformPackages, buildPortablePackages } from "./packages/index.mjs";
+import { hashFile, writeChecksums } from "./release/checksums.mjs";
+import { buildImage, readBaseImage } from "./release/image.mjs";
+import { describeRelease } from "./release/tag.mjs";
+import {
+  buildInstalledSbom,
   buildSbom,
   listBundledComponents,
-  listImageComponents,
   toNodeComponent,
   toNpmComponent,
+  writeSbom,
 } from "./sbom.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const releaseDir = join(root, "dist", "release");
+const nodeCacheDir = join(root, "node_modules", ".cache", "zabra", "node");
 const readManifest = (...segments) =>
   JSON.parse(readFileSync(join(root, ...segments, "package.json"), "utf8"));
-const { version } = readManifest();
-/** The single executable uses the same Node major version as the Dockerfile. */
-const [, nodeMajor] = /^FROM node:(\d+)/m.exec(readFileSync(join(root, "deploy/Dockerfile"), "utf8"));
-
-function runCommand(...args) {
-  const options = { cwd: root, encoding: "utf8", maxBuffer: 1 << 28 };
-  const { status, stdout, stderr, error } = spawnSync(args[0], args.slice(1), options);
-  if (error !== undefined) throw new UserError(`failed to start ${args[0]}: ${error.code}`);
-  if (status === 0) return stdout;
-  const outputTail = (stderr.trim() || stdout.trim()).split("\n").slice(-10).join("\n");
-  throw new UserError(`${args.join(" ")} exited with code ${status}:\n${outputTail}`);
-}
-
-const canRun = (...args) => spawnSync(args[0], args.slice(1), { stdio: "ignore" }).status === 0;
-
-/** Returns this version's section of CHANGELOG.md. */
-function readReleaseNotes() {
-  const sections = readFileSync(join(root, "CHANGELOG.md"), "utf8").split(/^## /m);
-  const text = sections
-    .find((section) => section.startsWith(`${version}\n`))
-    ?.slice(version.length)
-    .trim();
-  if (!text)
-    throw new UserError(
-      `CHANGELOG.md has no text below "## ${version}"; describe the user-visible changes there`,
-    );
-  return `# Zabra ${version}\n\n${text}\n`;
-}
 
 let cachedExecutable;
 /** Builds the single executable on the first call and caches the result. */
-function buildExecutable() {
+function buildExecutable(platform) {
   if (cachedExecutable !== undefined) return cachedExecutable;
-  const node = fetchNode(hostPlatform, nodeMajor, join(root, "node_modules", ".cache", "zabra", "node"));
-  runCommand(process.execPath, "scripts/binary.mjs", "--node", node.version);
+  // The single executable uses the same Node major version as the Dockerfile.
+  const node = fetchNode(platform, /\d+/.exec(readBaseImage(root))[0], nodeCacheDir);
+  if (findEndOfLife(node.version) !== null)
+    process.stderr.write(
+      `warning: Node ${node.version} receives no security fixes; update the version in deploy/Dockerfile\n`,
+    );
+  runCommand([process.execPath, "scripts/binary.mjs", "--platform", platform, "--node", node.version], root);
+  const program = join(root, "dist", `zabra-${platform}${getExecutableSuffix(platform)}`);
+  if (platform.startsWith("darwin") && !canRun("codesign", "--verify", program))
+    throw new UserError(`the executable for ${platform} has no valid signature; build the release on a Mac`);
   cachedExecutable = {
-    program: join(root, "dist", `zabra-${hostPlatform}`),
-    nodeLicense: join(dirname(node.path), "..", "LICENSE"),
+    program,
+    nodeLicense: fetchNodeLicense(node, nodeCacheDir),
     components: [toNodeComponent(node.version), ...listBundledComponents(root)],
   };
   return cachedExecutable;
 }
 
+function requireHostPlatform(platform) {
+  if (platform !== hostPlatform)
+    throw new UserError(`this machine is ${hostPlatform}; build this artifact on ${platform}`);
+}
+
 /** Each function builds its artifacts and returns their file names along with the components they contain. */
 const artifactBuilders = {
-  package() {
-    runCommand("npm", "pack", "--ignore-scripts", "--pack-destination", releaseDir);
-    return [{ name: `zabra-${version}.tgz`, components: listBundledComponents(root) }];
+  package({ version, manifest }) {
+    runCommand([...getNpmCommand(), "pack", "--ignore-scripts", "--pack-destination", releaseDir], root);
+    const optionalComponents = Object.entries(manifest.optionalDependencies).map(([name, version]) =>
+      toNpmComponent({ name, version }),
+    );
+    return [
+      { name: `zabra-${version}.tgz`, components: [...listBundledComponents(root), ...optionalComponents] },
+    ];
   },
-  file() {
-    const { program, nodeLicense, components } = buildExecutable();
-    const name = `zabra-${version}-${hostPlatform}`;
+  file({ version, platform }) {
+    const { program, nodeLicense, components } = buildExecutable(platform);
+    const name = `zabra-${version}-${platform}${getExecutableSuffix(platform)}`;
     copyFileSync(program, join(releaseDir, name));
     const licenseFiles = [join(root, "LICENSE"), join(root, "dist", "licences.txt"), nodeLicense];
     writeFileSync(
@@ -95,119 +98,117 @@ const artifactBuilders = {
       { name: "licences.txt", components: [] },
     ];
   },
-  deb() {
-    if (!(hostPlatform in architectures))
-      throw new UserError(`the Debian package can only be built on Linux, not on ${hostPlatform}`);
+  deb({ version, platform, manifest }) {
+    if (!(platform in architectures))
+      throw new UserError(`the Debian package can only be built on Linux, not on ${platform}`);
+    requireHostPlatform(platform);
     if (!canRun("dpkg-deb", "--version")) throw new UserError("dpkg-deb was not found; install dpkg");
-    const nativePackages = ["koffi", `@koromix/koffi-${hostPlatform}`];
+    const nativePackages = ["koffi", `@koromix/koffi-${platform}`];
     const missingPackage = nativePackages.find((name) => !existsSync(join(root, "node_modules", name)));
     if (missingPackage !== undefined)
       throw new UserError(`${missingPackage} is not installed; run npm ci --include=optional`);
     const maintainer = findMaintainer(root);
-    const { components, ...files } = buildExecutable();
-    const name = buildDebianPackage(releaseDir, {
-      root,
-      version,
-      platform: hostPlatform,
-      maintainer,
-      ...files,
-    });
-    return [
-      {
-        name,
-        components: [
-          ...components,
-          ...nativePackages.map((packageName) => toNpmComponent(readManifest("node_modules", packageName))),
-        ],
-      },
+    const { components: executableComponents, ...files } = buildExecutable(platform);
+    const components = [
+      ...executableComponents,
+      ...nativePackages.map((packageName) => toNpmComponent(readManifest("node_modules", packageName))),
     ];
+    const sbom = buildInstalledSbom(manifest, components);
+    const name = buildDebianPackage(releaseDir, { root, version, platform, maintainer, sbom, ...files });
+    return [{ name, components }];
   },
-  image() {
-    const containerEngine = ["podman", "docker"].find((name) => canRun(name, "info"));
-    if (containerEngine === undefined)
-      throw new UserError("neither podman nor docker is available; install or start one of them");
-    const tag = `docker.io/library/zabra:${version}`;
-    const label = `org.opencontainers.image.version=${version}`;
-    runCommand(containerEngine, "build", "--file", "deploy/Dockerfile", "--label", label, "--tag", tag, ".");
-    const imagePackages = listImageComponents((args) =>
-      runCommand(containerEngine, "run", "--rm", "--network=none", "--entrypoint=", tag, ...args),
-    );
-    const name = `zabra-${version}-image-${process.arch}.tar`;
-    runCommand(containerEngine, "save", "--output", join(releaseDir, name), tag);
-    return [{ name, components: [...listBundledComponents(root), ...imagePackages] }];
+  image({ platform, ...release }) {
+    requireHostPlatform(platform);
+    const name = `zabra-${release.version}-image-${process.arch}.tar`;
+    const imageComponents = buildImage(root, release, join(releaseDir, name));
+    return [{ name, components: [...listBundledComponents(root), ...imageComponents] }];
   },
-  chart() {
+  chart({ version }) {
     if (!canRun("helm", "version")) throw new UserError("helm was not found; install Helm");
     // Use a subdirectory, because Helm would give the chart archive the same name as the npm tarball.
     const chartDir = join(releaseDir, "chart");
     const name = `zabra-${version}-chart.tgz`;
     runCommand(
-      "helm",
-      "package",
-      "deploy/chart",
-      "--version",
-      version,
-      "--app-version",
-      version,
-      "--destination",
-      chartDir,
+      [
+        "helm",
+        "package",
+        "deploy/chart",
+        "--version",
+        version,
+        "--app-version",
+        version,
+        "--destination",
+        chartDir,
+      ],
+      root,
     );
     renameSync(join(chartDir, readdirSync(chartDir)[0]), join(releaseDir, name));
     rmSync(chartDir, { recursive: true });
     return [{ name, components: [] }];
   },
+  async "platform-packages"({ version, platform }) {
+    const { program, nodeLicense, components } = buildExecutable(platform);
+    const [os, arch] = platform.split("-");
+    const paths = await buildPlatformPackages({
+      executable: program,
+      nodeLicense,
+      platform: os,
+      arch,
+      version,
+      outputDirectory: releaseDir,
+    });
+    return paths.map((path) => ({ name: basename(path), components }));
+  },
+  async "portable-packages"({ version }) {
+    const paths = await buildPortablePackages({ version, outputDirectory: releaseDir });
+    return paths.map((path) => ({ name: basename(path), components: [] }));
+  },
 };
 
-function describeFile(name, components = []) {
-  const sha256 = createHash("sha256")
-    .update(readFileSync(join(releaseDir, name)))
-    .digest("hex");
-  return { name, sha256, components };
-}
-
-function main(args) {
-  const unknownArtifact = args.find((arg) => !Object.hasOwn(artifactBuilders, arg));
+async function main() {
+  const { values, positionals } = parseArgs({
+    options: { platform: { type: "string", default: hostPlatform } },
+    allowPositionals: true,
+  });
+  const artifacts = Object.keys(artifactBuilders);
+  const unknownArtifact = positionals.find((name) => !artifacts.includes(name));
   if (unknownArtifact !== undefined)
-    throw new UserError(
-      `unknown artifact ${unknownArtifact}; available artifacts: ${Object.keys(artifactBuilders).join(", ")}`,
-    );
-  const releaseNotes = readReleaseNotes();
-  runCommand("npm", "run", "build");
+    throw new UserError(`unknown artifact ${unknownArtifact}; available artifacts: ${artifacts.join(", ")}`);
+  if (values.platform !== hostPlatform) checkPlatform(values.platform);
+  const { version, buildVersion, notes } = describeRelease(root);
+  const manifest = { ...readManifest(), version: buildVersion };
+  runCommand([...getNpmCommand(), "run", "build"], root);
   rmSync(releaseDir, { recursive: true, force: true });
   mkdirSync(releaseDir);
   const files = [];
-  for (const artifact of Object.keys(artifactBuilders).filter(
-    (name) => args.length === 0 || args.includes(name),
-  )) {
+  for (const artifact of artifacts.filter((name) => positionals.length === 0 || positionals.includes(name))) {
     try {
-      const outputs = artifactBuilders[artifact]();
-      files.push(...outputs.map(({ name, components }) => describeFile(name, components)));
-      process.stdout.write(`${artifact}: dist/release/${outputs[0].name}\n`);
+      const outputs = await artifactBuilders[artifact]({
+        version,
+        buildVersion,
+        manifest,
+        platform: values.platform,
+      });
+      for (const { name, components } of outputs) {
+        files.push({ name, components, sha256: hashFile(join(releaseDir, name)) });
+        if (name !== "licences.txt") process.stdout.write(`${artifact}: dist/release/${name}\n`);
+      }
     } catch (error) {
-      if (!(error instanceof UserError)) throw error;
-      process.stderr.write(`${artifact}: not built: ${error.message}\n`);
+      const isExpected = error instanceof UserError || error.code === "MISSING_TOOL";
+      process.stderr.write(`${artifact}: not built: ${isExpected ? error.message : error.stack}\n`);
       process.exitCode = 1;
     }
   }
-  writeFileSync(join(releaseDir, "NOTES.md"), releaseNotes);
-  writeFileSync(
-    join(releaseDir, "sbom.cdx.json"),
-    `${JSON.stringify(buildSbom(readManifest(), files), null, 2)}\n`,
-  );
-  const allFiles = [...files, describeFile("NOTES.md"), describeFile("sbom.cdx.json")];
-  writeFileSync(
-    join(releaseDir, "SHA256SUMS"),
-    allFiles.map(({ sha256, name }) => `${sha256}  ${name}\n`).join(""),
-  );
+  writeFileSync(join(releaseDir, "NOTES.md"), notes);
+  writeSbom(join(releaseDir, "sbom.cdx.json"), buildSbom(manifest, files));
+  writeChecksums(releaseDir, [...files.map(({ name }) => name), "NOTES.md", "sbom.cdx.json"]);
+  if (buildVersion !== version)
+    process.stdout.write(
+      `These artifacts report the version ${buildVersion}, because they were not built from the unmodified tag v${version}.\n`,
+    );
   process.stdout.write(
     "dist/release also contains NOTES.md, sbom.cdx.json and SHA256SUMS. Nothing was published.\n",
   );
 }
 
-try {
-  main(process.argv.slice(2));
-} catch (error) {
-  if (!(error instanceof UserError)) throw error;
-  process.stderr.write(`${error.message}\n`);
-  process.exitCode = 1;
-}
+await runMain(main);

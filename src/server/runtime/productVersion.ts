@@ -1,12 +1,18 @@
 import { readFileSync } from "node:fs";
 import { ZOOKEEPER_VERSION } from "../../core/metrics/apacheVersion.ts";
 
-/** Version of the package, which scripts/bundle.mjs inserts into the built program. */
+/**
+ * The version that scripts/bundle.mjs inserts into the built program. Unless the program was built from a
+ * release tag, it ends in build metadata, as in `1.2.3+dev.0a1b2c3d`.
+ */
 declare const PACKAGE_VERSION: string | undefined;
 
 /** Returns a version string such as `zabra 0.1.0 (as Apache ZooKeeper 3.9.6, on Node 20…)`. */
 export function formatVersion(): string {
-  return `zabra ${getPackageVersion()} (as Apache ZooKeeper ${ZOOKEEPER_VERSION}, on Node ${process.versions.node})`;
+  // Scripts parse the second word, so the build metadata goes at the end.
+  const [version, build] = getPackageVersion().split("+");
+  const buildSuffix = build === undefined ? "" : `, build ${build}`;
+  return `zabra ${version} (as Apache ZooKeeper ${ZOOKEEPER_VERSION}, on Node ${process.versions.node}${buildSuffix})`;
 }
 
 /**
