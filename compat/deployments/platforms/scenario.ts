@@ -1,12 +1,15 @@
-// Smoke test for the built program. The arguments form the command that starts Node. Without arguments, the
-// current Node executable is used.
+// Smoke test for the built program or a single executable:
+//
+//   scenario.ts [-- COMMAND...]                      COMMAND starts Node; the default is the current Node
+//   scenario.ts --executable FILE [-- COMMAND...]    COMMAND starts FILE, for example an emulator
 import assert from "node:assert/strict";
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { parseArgs } from "node:util";
 import { connectClient } from "../../../test/client/nodeClient.ts";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
 import { findFreePort, findFreePorts } from "../../../test/harness/freePorts.ts";
@@ -14,7 +17,14 @@ import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { zabraBin } from "../../harness/paths.ts";
 import { eventually } from "../containers/commands.ts";
 
-const [command = process.execPath, ...commandArgs] = process.argv.slice(2);
+const { values, positionals } = parseArgs({
+  options: { executable: { type: "string" } },
+  allowPositionals: true,
+});
+const [command, ...commandArgs] =
+  values.executable === undefined
+    ? [...(positionals.length > 0 ? positionals : [process.execPath]), zabraBin]
+    : [...positionals, resolve(values.executable)];
 // Put a space in the path, because home directories on Windows often contain one.
 const directory = mkdtempSync(join(tmpdir(), "zabra smoke-"));
 const timeoutMs = 600_000;
@@ -28,7 +38,7 @@ class ZabraProcess {
 
   constructor(...args: string[]) {
     const options = { cwd: directory, timeout: timeoutMs, killSignal: "SIGKILL" } as const;
-    this.child = spawn(command, [...commandArgs, zabraBin, ...args], options);
+    this.child = spawn(command, [...commandArgs, ...args], options);
     for (const stream of [this.child.stdout, this.child.stderr])
       stream.setEncoding("utf8").on("data", (chunk: string) => (this.output += chunk));
     runningProcesses.add(this);

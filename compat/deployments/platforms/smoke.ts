@@ -1,15 +1,17 @@
 // Runs scenario.ts against the built program on an emulated platform:
-//   npx tsx compat/deployments/platforms/smoke.ts wine|arm64
+//   npx tsx compat/deployments/platforms/smoke.ts wine|arm64 [EXECUTABLE]
+// With EXECUTABLE, tests that single executable instead.
 import { spawnSync, type SpawnSyncOptions } from "node:child_process";
 import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fetchNode, hostPlatform } from "../../../scripts/nodeBinary.mjs";
 import { getErrorMessage } from "../../../src/util/errorInspection.ts";
 import { repoRoot } from "../../harness/paths.ts";
 import { getCacheDir, skipIfNeeded } from "../containers/commands.ts";
 
 const scenarioScript = "compat/deployments/platforms/scenario.ts";
+const executableArgs = process.argv[3] === undefined ? [] : ["--executable", resolve(process.argv[3])];
 const arm64Root = "/usr/aarch64-linux-gnu";
 const spawnOptions: SpawnSyncOptions = {
   cwd: repoRoot,
@@ -54,7 +56,7 @@ function runUnderWine(): number | null {
   };
   try {
     spawnSync("wine", ["winecfg", "-v", "win10"], { ...spawnOptions, env, stdio: "ignore" });
-    const args = [nodePath, "--no-warnings", scenarioScript];
+    const args = [nodePath, "--no-warnings", scenarioScript, ...executableArgs];
     return spawnSync("wine", args, { ...spawnOptions, env, stdio: ["ignore", outputFd, outputFd] }).status;
   } finally {
     // This stops only the processes in this Wine prefix.
@@ -78,11 +80,16 @@ function runOnArm64(): number | null {
       ? null
       : "arm64 libraries not found; install libstdc++6-arm64-cross and libatomic1-arm64-cross",
   );
-  const nodeCommand = ["qemu-aarch64", "-L", arm64Root, requireNode("linux-arm64", "24")];
-  return spawnSync(process.execPath, ["--import", "tsx", scenarioScript, ...nodeCommand], {
-    ...spawnOptions,
-    stdio: "inherit",
-  }).status;
+  const command = ["qemu-aarch64", "-L", arm64Root];
+  if (executableArgs.length === 0) command.push(requireNode("linux-arm64", "24"));
+  return spawnSync(
+    process.execPath,
+    ["--import", "tsx", scenarioScript, ...executableArgs, "--", ...command],
+    {
+      ...spawnOptions,
+      stdio: "inherit",
+    },
+  ).status;
 }
 
 const run = new Map([
@@ -90,5 +97,5 @@ const run = new Map([
   ["arm64", runOnArm64],
 ]).get(process.argv[2]);
 if (run === undefined)
-  process.stderr.write("usage: npx tsx compat/deployments/platforms/smoke.ts wine|arm64\n");
+  process.stderr.write("usage: npx tsx compat/deployments/platforms/smoke.ts wine|arm64 [EXECUTABLE]\n");
 process.exitCode = run?.() ?? 1;
