@@ -46,7 +46,12 @@ interface ErrorDetails {
  * - OPEN_PEER_PORTS: other machines can reach the quorum and election ports without authentication.
  */
 export type NoticeCode =
-  "ENDING_CERTIFICATE" | "OUTDATED_CERTIFICATE" | "REFUSED_MEMBER" | "FEW_VOTERS" | "OPEN_PEER_PORTS";
+  | "ENDING_CERTIFICATE"
+  | "OUTDATED_CERTIFICATE"
+  | "REFUSED_MEMBER"
+  | "FEW_VOTERS"
+  | "OPEN_PEER_PORTS"
+  | "NO_JAAS_FILE";
 
 /** A nonfatal message for the operator. As in `ZabraError`, its text consists of a reason and a hint. */
 export class Notice {
@@ -55,8 +60,17 @@ export class Notice {
   readonly hint: string;
   readonly text: string;
   readonly code: NoticeCode | null;
+  /** The fingerprint of the certificate that the notice is about. */
+  readonly fingerprint: string | undefined;
 
-  constructor(level: Notice["level"], reason: string, hint = "", code: NoticeCode | null = null) {
+  constructor(
+    level: Notice["level"],
+    reason: string,
+    hint = "",
+    code: NoticeCode | null = null,
+    fingerprint?: string,
+  ) {
+    this.fingerprint = fingerprint;
     this.level = level;
     this.reason = reason;
     this.hint = hint;

@@ -24,6 +24,7 @@ import {
   getServerQueries,
   type DataLocation,
 } from "./dataLocation.ts";
+import type { ConditionCodes } from "./healthChecks.ts";
 import { checkMembership, checkQuorum, checkRunningServer } from "./quorumChecks.ts";
 import { hasRemedyType } from "./remedy.ts";
 import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
@@ -102,7 +103,7 @@ interface ConfigDiagnosis extends Diagnosis {
  */
 export async function diagnoseConfig(file: string, defines: readonly string[]): Promise<ConfigDiagnosis> {
   const args = [...defines, file].map(quoteShellArg).join(" ");
-  const { loadedConfig, findings } = await loadAndValidateConfig(file, defines, args);
+  const { loadedConfig, findings, noticeCodes } = await loadAndValidateConfig(file, defines, args);
   const location =
     loadedConfig === null ? parseDataLocation(file, args) : getLocationFromConfig(loadedConfig.config, args);
   if (location === null || loadedConfig?.config.disk.memoryOnly === true)
@@ -121,12 +122,12 @@ export async function diagnoseConfig(file: string, defines: readonly string[]): 
     if (hasRemedyType(next, "runAsOwner", "chmod"))
       findings[configFindingIndex] = { ...findings[configFindingIndex], next };
   }
-  if (loadedConfig !== null && dataDiagnosis.lockOwner === null && hasOwnVolumes(loadedConfig.config))
+  const isRunning = dataDiagnosis.lockOwner !== null;
+  if (isRunning) findings.splice(0, Infinity, ...qualifyForRunningServer(findings, file));
+  if (loadedConfig !== null && !isRunning && hasOwnVolumes(loadedConfig.config))
     findings.push(...(await checkPorts(loadedConfig.config)));
   if (loadedConfig !== null)
-    findings.push(
-      ...(await checkMembersAndHealth(loadedConfig.config, dataDiagnosis.lockOwner !== null, findings)),
-    );
+    findings.push(...(await checkMembersAndHealth(loadedConfig.config, isRunning, findings, noticeCodes)));
   const { dryRun } = dataDiagnosis;
   if (loadedConfig !== null && dryRun !== null && dryRun.error === null)
     findings.push(...checkMembership(loadedConfig.config, dryRun.tree));
@@ -137,16 +138,52 @@ export async function diagnoseConfig(file: string, defines: readonly string[]): 
   };
 }
 
+/**
+ * Adjusts the findings about a configuration for a running server, whose command line may supply settings
+ * that the file lacks.
+ */
+function qualifyForRunningServer(findings: readonly Finding[], file: string): Finding[] {
+  const createNote = (problem: string): Finding => ({
+    kind: "configuration",
+    weight: "note",
+    cause: `${problem}, but the doctor cannot see the running server's command line`,
+    loss: "none",
+    next: "if the server was started with -D options, pass the same options to zabra doctor",
+  });
+  return findings.flatMap((finding) => {
+    const { next } = finding;
+    if (next === null || typeof next === "string") return finding;
+    if (next.type === "notice" && next.code === "NO_JAAS_FILE")
+      return createNote(
+        `${file} enables SASL authentication without users or java.security.auth.login.config`,
+      );
+    return next.type === "fixConfig"
+      ? [finding, createNote(`the settings in ${file} were rejected`)]
+      : finding;
+  });
+}
+
+/** The conditions with which a running server reports the same problem as a startup warning. */
+const conditionByNoticeCode: Readonly<Partial<Record<NoticeCode, ConditionCodes[number]>>> = {
+  ENDING_CERTIFICATE: "certificate_expiring",
+  OUTDATED_CERTIFICATE: "certificate_expired",
+  REFUSED_MEMBER: "certificate_expired",
+};
+
 /** @param earlierFindings The findings about the configuration, which a running server may not use. */
 async function checkMembersAndHealth(
   config: ServerConfig,
   isRunning: boolean,
   earlierFindings: readonly Finding[],
+  noticeCodes: readonly NoticeCode[],
 ): Promise<Finding[]> {
-  if (config.ensemble === null) return isRunning ? checkRunningServer(config) : [];
-  if (!earlierFindings.some(({ weight }) => weight === "refused")) return checkQuorum(config, isRunning);
+  const countedCodes = noticeCodes.flatMap((code) => conditionByNoticeCode[code] ?? []);
+  const checkServer = (): Promise<Finding[]> => checkRunningServer(config, countedCodes);
+  if (config.ensemble === null) return isRunning ? checkServer() : [];
+  if (!earlierFindings.some(({ weight }) => weight === "refused"))
+    return checkQuorum(config, isRunning, countedCodes);
   // The invalid setting may also prevent connections to the other members.
-  return isRunning ? checkQuorum(config, true).catch(() => checkRunningServer(config)) : [];
+  return isRunning ? checkQuorum(config, true, countedCodes).catch(checkServer) : [];
 }
 
 /** Returns false if the volumes may be a copy, whose member list has the ports of the original servers. */
@@ -185,28 +222,33 @@ async function loadAndValidateConfig(
   file: string,
   defines: readonly string[],
   args: string,
-): Promise<{ loadedConfig: LoadedConfig | null; findings: Finding[] }> {
+): Promise<{ loadedConfig: LoadedConfig | null; findings: Finding[]; noticeCodes: NoticeCode[] }> {
   let loadedConfig: LoadedConfig | null = null;
   const findings: Finding[] = [];
+  const noticeCodes: NoticeCode[] = [];
   try {
     loadedConfig = await loadCommandConfig({ kind: "serve", positional: [file], options: {}, defines });
     for (const notice of [...loadedConfig.notices, ...checkStartScripts(loadedConfig, process.env)])
       if (notice.level !== "info") findings.push(noticeToFinding(notice, args));
     checkWriteAccess(loadedConfig.config);
     const usesQuorumTls = loadedConfig.config.ensemble?.tls?.isOutboundTls === true;
+    const fingerprints = new Set<string>();
     for (const notice of await runPreflightChecks(loadedConfig.config)) {
+      const { code, fingerprint } = notice;
       const finding = noticeToFinding(notice, args);
-      findings.push(
-        usesQuorumTls && notice.code === "REFUSED_MEMBER"
-          ? { ...finding, weight: "refused", loss: peerRejectionLossMessage }
-          : finding,
-      );
+      // A certificate that is in several stores is one problem.
+      const isRepeated = fingerprint !== undefined && fingerprints.has(fingerprint);
+      if (usesQuorumTls && code === "REFUSED_MEMBER")
+        findings.push({ ...finding, weight: "refused", loss: peerRejectionLossMessage });
+      else findings.push(isRepeated ? { ...finding, weight: "note" } : finding);
+      if (fingerprint !== undefined) fingerprints.add(fingerprint);
+      if (code !== null) noticeCodes.push(code);
     }
   } catch (error) {
     if (!isError(error)) throw error;
     findings.unshift(errorToFinding(error, args));
   }
-  return { loadedConfig, findings };
+  return { loadedConfig, findings, noticeCodes };
 }
 
 const peerRejectionLossMessage =

@@ -22,6 +22,7 @@ import {
   getSudoPrefix,
   listDir,
 } from "./directoryChecks.ts";
+import { createDeletedFilesFinding, hasDeletedFiles } from "./deletedFileChecks.ts";
 import { checkDiskSpace, checkDiskWrites } from "./diskSpaceChecks.ts";
 import { dryRunStartup, type DryRunResult } from "./dryRunStartup.ts";
 import type { Remedy } from "./remedy.ts";
@@ -51,9 +52,21 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
   const accessFinding = checkReadability(location);
   if (accessFinding !== null)
     return { name, findings: [accessFinding], state: null, lockOwner: null, repair: null, dryRun: null };
-  const owner =
-    (await findDirectoryOwner(location.dataDir)) ?? (await findDirectoryOwner(location.dataLogDir));
-  const lockOwner = owner === null ? null : formatOwner(owner);
+  const findOwner = async (): ReturnType<typeof findDirectoryOwner> =>
+    (await findDirectoryOwner(location.dataDir)) ?? findDirectoryOwner(location.dataLogDir);
+  const owner = await findOwner();
+  const diagnosis = await examineFiles(name, location, owner === null ? null : formatOwner(owner));
+  if (!(await hasDeletedFiles(location, diagnosis, owner, findOwner))) return diagnosis;
+  // The findings about an empty directory assume that no server has written to it.
+  const otherFindings = diagnosis.dryRun === null ? [] : diagnosis.findings;
+  return { ...diagnosis, findings: [createDeletedFilesFinding(location), ...otherFindings] };
+}
+
+async function examineFiles(
+  name: string,
+  location: DataLocation,
+  lockOwner: string | null,
+): Promise<DataDiagnosis> {
   const missingLogsFinding = lockOwner === null ? checkMissingLogs(location) : null;
   if (missingLogsFinding !== null)
     return { name, findings: [missingLogsFinding], state: null, lockOwner, repair: null, dryRun: null };

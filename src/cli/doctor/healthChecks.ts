@@ -82,22 +82,41 @@ const adviceByCode: Readonly<Record<HealthCondition["code"], Advice>> = {
   },
 };
 
+/** Replaces the advice for `clients_not_served` in read-only mode, where that condition is not intended. */
+const localSessionsAdvice: Advice = {
+  kind: "configuration",
+  weight: "todo",
+  loss: "none, but clients cannot read from this server while it has no leader",
+  next: "set localSessionsEnabled=true and localSessionsUpgradingEnabled=true, and restart the server",
+};
+
+export type ConditionCodes = readonly HealthCondition["code"][];
+
 /**
- * Turns the conditions that a running server reports in /readyz into findings.
+ * Turns the conditions that a running server reports in /readyz into findings. Each code counts as one
+ * problem, because a server repeats it for each port that presents the same certificate.
  *
  * @param explainedCodes The conditions for which the caller has a more specific finding.
+ * @param countedCodes The conditions that the caller has already counted as problems, which become notes.
  */
 export function checkHealthConditions(
   conditions: readonly HealthCondition[] = [],
-  explainedCodes: readonly HealthCondition["code"][] = [],
+  explainedCodes: ConditionCodes = [],
+  countedCodes: ConditionCodes = [],
 ): Finding[] {
-  return conditions
-    .filter(({ code }) => !explainedCodes.includes(code))
-    .map(({ code, text }) => ({
-      // A later release may have more codes.
-      ...(Object.hasOwn(adviceByCode, code) ? adviceByCode[code] : createOutageAdvice(runOnHost)),
-      cause: text,
-    }));
+  const codes = conditions.map(({ code }) => code);
+  const getAdvice = (code: HealthCondition["code"]): Advice => {
+    if (code === "clients_not_served" && codes.includes("read_only")) return localSessionsAdvice;
+    // A later release may have more codes.
+    return Object.hasOwn(adviceByCode, code) ? adviceByCode[code] : createOutageAdvice(runOnHost);
+  };
+  return conditions.flatMap(({ code, text }, index) => {
+    if (explainedCodes.includes(code)) return [];
+    const finding = { ...getAdvice(code), cause: text };
+    return countedCodes.includes(code) || codes.indexOf(code) < index
+      ? { ...finding, weight: "note" }
+      : finding;
+  });
 }
 
 /** Reports a server that is running, but does not answer a health check. */

@@ -16,7 +16,7 @@ import { findCertificateProblem, type CertificateProblem } from "../../server/tl
 import { checkHealth, type LeaderlessState } from "../health/healthcheckCommand.ts";
 import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { checkCertificate } from "./certificateChecks.ts";
-import { checkHealthConditions, createUnresponsiveFinding } from "./healthChecks.ts";
+import { checkHealthConditions, createUnresponsiveFinding, type ConditionCodes } from "./healthChecks.ts";
 import type { Finding } from "./reportFormat.ts";
 
 /** The znode that stores the ensemble's configuration. */
@@ -115,12 +115,17 @@ function findLatestDynamicFile(configFile: string): { path: string; version: big
 const dialTimeoutMs = 3000;
 /** How long to wait for a peer to close the connection, which indicates that it rejected the certificate. */
 const rejectionTimeoutMs = 1000;
+/** How long a peer may take to close its side of the connection after the probe has closed its own. */
+const closeTimeoutMs = 3000;
+const frozenPeerError =
+  `the port accepts connections, but the server did not respond within ${closeTimeoutMs / 1000} s; ` +
+  "it may be paused or overloaded";
 
 /** The result of connecting to a peer's election port. */
 interface PeerProbeResult {
   readonly sid: bigint;
   readonly address: string;
-  /** The error, or null if the peer kept the connection open. */
+  /** The error, or null if the peer kept the connection open until the probe closed it. */
   readonly error: string | null;
   /** Whether the peer was reachable, but either side rejected the other. */
   readonly isRejected: boolean;
@@ -133,7 +138,11 @@ interface PeerProbeResult {
  * without a leader, peers that do not respond. Also reports the server's other health conditions, and a
  * recent disconnect caused by a lease.
  */
-export async function checkQuorum(config: ServerConfig, isRunning: boolean): Promise<Finding[]> {
+export async function checkQuorum(
+  config: ServerConfig,
+  isRunning: boolean,
+  countedCodes: ConditionCodes = [],
+): Promise<Finding[]> {
   const { ensemble } = config;
   // Do not contact the members listed on a copied volume. Until a server first starts on that volume, they
   // are the members of the original ensemble.
@@ -160,12 +169,13 @@ export async function checkQuorum(config: ServerConfig, isRunning: boolean): Pro
         ],
   );
   const findings = [...(certificateFinding === null ? [] : [certificateFinding]), ...rejectionFindings];
-  return isRunning ? [...findings, ...(await checkRunningServer(config, results))] : findings;
+  return isRunning ? [...findings, ...(await checkRunningServer(config, countedCodes, results))] : findings;
 }
 
 /** Reports the conditions that a running server lists in /readyz, or that it does not respond. */
 export async function checkRunningServer(
   config: ServerConfig,
+  countedCodes: ConditionCodes = [],
   peerResults: readonly PeerProbeResult[] = [],
 ): Promise<Finding[]> {
   const { leaderless, lastLeaseDisconnect, conditions, hasTimedOut, message } = await checkHealth(config);
@@ -176,6 +186,7 @@ export async function checkRunningServer(
     ...checkHealthConditions(
       conditions,
       leaderless === undefined ? [] : ["no_leader", "damaged", "read_only"],
+      countedCodes,
     ),
     ...checkLeaseDisconnect(lastLeaseDisconnect),
     ...(leaderless === undefined || config.ensemble === null
@@ -326,15 +337,26 @@ function probePeer(
     transport.dial({ host, port }, dialTimeoutMs, {
       onError: (error, level, problem) => resolve({ error, problem, isRejected: level === "warn" }),
       onReady: (socket) => {
+        let hasEnded = false;
         const finish = (error: string | null, problem?: PeerProbeResult["problem"]): void => {
           clearTimeout(timer);
           destroySocket(socket);
-          resolve({ error, isRejected: error !== null, problem });
+          resolve({ error, isRejected: error !== null && !hasEnded, problem });
         };
-        const timer = setTimeout(() => finish(null), Math.min(rejectionTimeoutMs, handshakeTimeoutMs / 2));
-        socket.on("error", (error) => finish(`TLS: ${error.message}`, findCertificateProblem(error)));
+        // The kernel accepts connections for a frozen process, but only the process itself closes them.
+        const endConnection = (): void => {
+          hasEnded = true;
+          socket.end();
+          timer = setTimeout(() => finish(frozenPeerError), closeTimeoutMs);
+        };
+        let timer = setTimeout(endConnection, Math.min(rejectionTimeoutMs, handshakeTimeoutMs / 2));
+        socket.on("error", (error) =>
+          hasEnded ? finish(null) : finish(`TLS: ${error.message}`, findCertificateProblem(error)),
+        );
         socket.on("close", () =>
-          finish("connection closed by the peer, probably because it rejected this server", "closed"),
+          hasEnded
+            ? finish(null)
+            : finish("connection closed by the peer, probably because it rejected this server", "closed"),
         );
         socket.resume();
       },

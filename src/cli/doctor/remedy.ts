@@ -25,7 +25,8 @@ export type Remedy =
     }
   | { readonly type: "checkDisk" | "rewriteSnapshot" }
   | {
-      readonly type: "backUp" | "backUpAndSelfRepair" | "compareDigests" | "repair" | "selfRepair";
+      readonly type:
+        "backUp" | "backUpAndRestart" | "backUpAndSelfRepair" | "compareDigests" | "repair" | "selfRepair";
       readonly location: DataLocation;
     }
   | { readonly type: "trustEmptySnapshot"; readonly location: DataLocation; readonly sudoPrefix: string };
@@ -95,6 +96,12 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
       );
     case "backUp":
       return `the server ${formatBackupHint(remedy.location, wording)}`;
+    case "backUpAndRestart":
+      return (
+        `if the files were deleted, ${remedy.location.isMember ? "the" : "stop all clients that write. The"} ` +
+        `server ${formatBackupHint(remedy.location, wording)}. After that, ${wording.restart} opens a new ` +
+        "log. Restore the backup if data is then missing"
+      );
     case "backUpAndSelfRepair":
       return (
         `if the server is serving clients, it ${formatBackupHint(remedy.location, wording)}. After ` +

@@ -14,7 +14,6 @@ import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
-import type { HealthCondition } from "../health/healthcheckCommand.ts";
 import { setProgress } from "../terminal/progress.ts";
 import { checkHealthConditions } from "./healthChecks.ts";
 import { queryMemberStatus, type MemberStatus } from "./memberStatus.ts";
@@ -29,14 +28,15 @@ interface QueryResult {
   readonly members: QuorumConfig | null;
   /** Whether the server responded, but wants credentials before it reveals the membership. */
   readonly needsCredentials?: boolean;
-  /** Whether the server accepted the connection and then reset it. */
-  readonly wasReset?: boolean;
+  /** Whether the server accepted the connection and then closed or reset it. */
+  readonly wasClosed?: boolean;
   /** False if the server is known to be ZooKeeper or an earlier release. */
   readonly mayReportHealth: boolean;
 }
 
 /** Timeout for querying one server, in ms. */
 const queryTimeoutMs = 10_000;
+const closeErrorCodes = ["CLOSED_BY_SERVER", "ECONNRESET", "EPIPE"];
 
 /**
  * Queries running servers one at a time to check that each is healthy and that all agree on the
@@ -64,7 +64,7 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
   );
   const rows = statuses.map(({ row }) => row);
   const findings = [
-    ...results.flatMap((result, i) => checkServer(result, statuses[i].conditions ?? [], rows)),
+    ...results.flatMap((result, i) => checkServer(result, statuses[i], rows, tls !== false)),
     ...checkMembershipAgreement(
       successfulResults.filter(({ needsCredentials }) => needsCredentials !== true),
     ),
@@ -77,14 +77,19 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
       ? `; specify all ${memberCount} members to compare them`
       : "";
   const state = `${successfulResults.length} of ${results.length} servers responding${membersHint}`;
-  return { name, findings, state, lockOwner: null, repair: null, members: rows };
+  const notChecked =
+    "the configuration, the data files and the sequence counters; to check them, run zabra doctor " +
+    "<zoo.cfg> on each server's host";
+  return { name, findings, state, lockOwner: null, repair: null, members: rows, notChecked };
 }
 
 function checkServer(
-  { server, error, wasReset }: QueryResult,
-  conditions: readonly HealthCondition[],
+  { server, error, wasClosed }: QueryResult,
+  status: MemberStatus,
   rows: readonly MemberRow[],
+  usesTls: boolean,
 ): Finding[] {
+  const conditions = status.conditions ?? [];
   const findings = checkHealthConditions(conditions);
   const leader = rows.find(({ role }) => role === "leader");
   const partitionHint =
@@ -96,6 +101,12 @@ function checkServer(
   // A leader with leaderServes=no is meant to reject clients.
   if (error === null || (codes.includes("clients_not_served") && isReady(codes)))
     return findings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` }));
+  // A server that has reported its role accepts this kind of connection.
+  const closeHint =
+    wasClosed === true && status.row.role === null
+      ? "the server closes new connections, so it may have reached a connection limit or " +
+        (usesTls ? "reject your client certificate; " : "require TLS. For a TLS port, add --tls; otherwise, ")
+      : "";
   return [
     {
       kind: "server",
@@ -105,9 +116,7 @@ function checkServer(
       next:
         partitionHint ??
         findings[0]?.next ??
-        (wasReset === true
-          ? "the server closes new connections, so it may have reached a connection limit or require TLS; "
-          : "") +
+        closeHint +
           "run zabra doctor <zoo.cfg> on that server's host, and check the most recent entries in the server log",
     },
   ];
@@ -210,8 +219,8 @@ async function queryServer(
     const needsCredentials = error instanceof SessionClosedRequireAuthError || error instanceof NoAuthError;
     const message = needsCredentials ? null : getErrorMessage(error) + hint;
     const reasons = getConnectFailure(error)?.reasons ?? [];
-    const wasReset = reasons.some((reason) => ["ECONNRESET", "EPIPE"].includes(getErrorCode(reason) ?? ""));
-    return { server, error: message, members: null, needsCredentials, wasReset, mayReportHealth: true };
+    const wasClosed = reasons.some((reason) => closeErrorCodes.includes(getErrorCode(reason) ?? ""));
+    return { server, error: message, members: null, needsCredentials, wasClosed, mayReportHealth: true };
   }
 }
 

@@ -72,6 +72,8 @@ export interface Diagnosis<Next = Remedy> {
   readonly repair: RepairPlan | null;
   /** Present if the servers were examined remotely. */
   readonly members?: readonly MemberRow[];
+  /** What this kind of examination never covers, and how to check it. */
+  readonly notChecked?: string;
 }
 
 /** Words a finding's remedy for a server that runs directly on a host. */
@@ -121,6 +123,7 @@ export function formatDiagnosis(diagnosis: Diagnosis<string>): string {
     lines.push("", `${weight === "note" ? "note: " : ""}${cause}`, `  data loss: ${loss}`);
     if (next !== null) lines.push(`  next step: ${next}`);
   }
+  if (diagnosis.notChecked !== undefined) lines.push("", `not checked: ${diagnosis.notChecked}`);
   return lines.map((line) => `${escapeInvisible(line)}\n`).join("");
 }
 
@@ -142,7 +145,7 @@ function formatMemberTable(members: readonly MemberRow[]): string[] {
 
 /** Formats the diagnosis as a single line of JSON. */
 export function formatDiagnosisJson(diagnosis: Diagnosis<string>): string {
-  const { name, findings, state, lockOwner, repair, members } = diagnosis;
+  const { name, findings, state, lockOwner, repair, members, notChecked } = diagnosis;
   return `${JSON.stringify({
     name,
     healthy: !needsAction(diagnosis),
@@ -152,6 +155,7 @@ export function formatDiagnosisJson(diagnosis: Diagnosis<string>): string {
     findings: sortBySeverity(findings),
     repair: repair && { steps: repair.steps, lastZxid: formatHex(repair.result.lastZxid) },
     members,
+    notChecked,
   })}\n`;
 }
 

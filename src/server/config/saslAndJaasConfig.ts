@@ -162,6 +162,8 @@ export function checkJaasUsers(settings: Settings, auth: AuthConfig, sasl: SaslC
   settings.notices.warn(
     `${describeSetting(JAAS_FILE_KEY, settings.find(JAAS_FILE_KEY))}: SASL authentication is enabled, but no users are ` +
       `defined: ${cause} with user_<name>="<password>"`,
+    "",
+    file === undefined ? "NO_JAAS_FILE" : null,
   );
 }
 

@@ -20,8 +20,16 @@ import { delay } from "../../node/realTime.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 
+/** What a server expects of its files, with which `zabra doctor` detects deleted files. */
+export interface ExpectedFiles {
+  /** A zxid in hex that the files must reach. */
+  readonly storedZxid?: string | undefined;
+  /** The file name of the log that the server is writing. */
+  readonly currentLog?: string | undefined;
+}
+
 /** A process that holds the lock on a data directory. */
-interface LockOwner {
+interface LockOwner extends ExpectedFiles {
   readonly pid: number;
   /** Host name of the process's machine or container. */
   readonly host: string;
@@ -35,8 +43,11 @@ function getProcessIdentity(): LockOwner {
 /** Parses a lock owner's response. Returns null for older Zabra releases, which send no identity. */
 function parseOwner(response: string | null): LockOwner | null {
   if (response === null || !response.startsWith("{")) return null;
-  const { pid, host }: Partial<LockOwner> = JSON.parse(response) as Partial<LockOwner>;
-  return typeof pid === "number" && typeof host === "string" ? { pid, host } : null;
+  const { pid, host, storedZxid, currentLog }: Partial<LockOwner> = JSON.parse(
+    response,
+  ) as Partial<LockOwner>;
+  if (typeof pid !== "number" || typeof host !== "string") return null;
+  return /^0x[\da-f]+$/.test(String(storedZxid)) ? { pid, host, storedZxid, currentLog } : { pid, host };
 }
 
 /** Formats the owner for an error message. Returns an empty string if the owner is unknown. */
@@ -316,6 +327,8 @@ export class DirectoryLock {
   readonly #dirs: OpenDirectory[] = [];
   readonly #socketLocks: SocketFileLock[] = [];
   readonly #namedSockets: Server[] = [];
+  /** Supplies the details that `findDirectoryOwner` reports on Linux and Windows. */
+  getExpectedFiles: () => ExpectedFiles = () => ({});
 
   private constructor() {}
 
@@ -415,7 +428,9 @@ export class DirectoryLock {
     for (;;) {
       try {
         this.#namedSockets.push(
-          await listenOnLocalSocket(name, () => JSON.stringify({ ...identity, ...getProcessIdentity() })),
+          await listenOnLocalSocket(name, () =>
+            JSON.stringify({ ...identity, ...getProcessIdentity(), ...this.getExpectedFiles() }),
+          ),
         );
         return;
       } catch (error) {

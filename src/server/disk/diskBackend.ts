@@ -16,7 +16,7 @@ export { getFreeBytes, getDiskFullHint, describeFullVolume } from "./diskFullHin
 export { OpenLogs, recordSyncDuration } from "./fsyncTiming.ts";
 
 /** A lock on the data directories, held until `release` is called. */
-export type LockHandle = Pick<DirectoryLock, "release">;
+export type LockHandle = Pick<DirectoryLock, "release"> & Partial<Pick<DirectoryLock, "getExpectedFiles">>;
 
 /** Locks the data directories against other servers. Rejects if another server is using them. */
 export async function lockDataDirs(

@@ -47,7 +47,7 @@ export function createTimedFileSystem(
       const file = await fileSystem.open(path, mode);
       if (parseLogName(basename(path)) === null) return file;
       const logFile = new TimedLogFile(file, onSync, openLogs, delayEstimator);
-      openLogs.add(logFile);
+      openLogs.add(logFile, mode === "r" ? undefined : basename(path));
       return logFile;
     },
   };
@@ -192,22 +192,28 @@ export interface OpenLog {
   readonly syncStartedMs: number;
 }
 
-/** Tracks the open log files to detect a hung sync. */
+/** Tracks the open log files to detect a hung sync or a deleted log. */
 export class OpenLogs {
-  readonly #openLogs = new Set<OpenLog>();
+  readonly #nameByOpenLog = new Map<OpenLog, string | undefined>();
 
-  add(logFile: OpenLog): void {
-    this.#openLogs.add(logFile);
+  /** @param name The file name, if the log is open for writing. */
+  add(logFile: OpenLog, name?: string): void {
+    this.#nameByOpenLog.set(logFile, name);
   }
 
   remove(logFile: OpenLog): void {
-    this.#openLogs.delete(logFile);
+    this.#nameByOpenLog.delete(logFile);
+  }
+
+  /** The file name of the log that is being written, if any. */
+  get currentLogName(): string | undefined {
+    return [...this.#nameByOpenLog.values()].findLast((name) => name !== undefined);
   }
 
   /** How long the oldest pending sync has been running, in ms; 0 if there is none. */
   get pendingSyncMs(): number {
     let startedMs = Infinity;
-    for (const logFile of this.#openLogs)
+    for (const logFile of this.#nameByOpenLog.keys())
       if (logFile.isSyncing) startedMs = Math.min(startedMs, logFile.syncStartedMs);
     return startedMs === Infinity ? 0 : monotonicMs() - startedMs;
   }

@@ -70,6 +70,8 @@ export class ServerDisk implements StorageListener {
   #failure: unknown = null;
   /** When the directories were last measured, or Infinity during a measurement. */
   #measuredMs = Infinity;
+  /** The zxid of the last log sync in each role. The log may be truncated between two roles. */
+  readonly #syncedZxidByCore = new WeakMap<object, bigint>();
 
   /** @param diskBackend The modules for on-disk storage. Null if all data is kept in memory. */
   constructor(
@@ -107,8 +109,25 @@ export class ServerDisk implements StorageListener {
 
   /** Locks the data directories until `release` is called. Rejects if another server is using them. */
   async lock(): Promise<void> {
-    if (this.#diskBackend !== null)
-      this.#lock = await this.#diskBackend.lockDataDirs(this.#config, (message) => this.warn(message));
+    if (this.#diskBackend === null) return;
+    this.#lock = await this.#diskBackend.lockDataDirs(this.#config, (message) => this.warn(message));
+    this.#lock.getExpectedFiles = () => ({
+      storedZxid: this.#getStoredZxid(),
+      currentLog: this.#openLogs?.currentLogName,
+    });
+  }
+
+  /** Returns a lower bound for the last zxid in the files, or undefined before the data is loaded. */
+  #getStoredZxid(): string | undefined {
+    const { lastSnapshotZxid, needsLogs } = this.storage;
+    if (lastSnapshotZxid === null) return undefined;
+    const zxid = lastSnapshotZxid + (needsLogs === true ? 1n : 0n);
+    const { core } = this.#stateMachines;
+    if (core === null) return formatHex(zxid);
+    const loggedZxid = this.#syncedZxidByCore.get(core) ?? 0n;
+    // A restore replaces the logs without a new role.
+    const syncedZxid = loggedZxid < core.lastProcessedZxid ? loggedZxid : core.lastProcessedZxid;
+    return formatHex(syncedZxid > zxid ? syncedZxid : zxid);
   }
 
   release(): void {
@@ -157,6 +176,7 @@ export class ServerDisk implements StorageListener {
   onSynced(lastZxid: bigint, transactionCount: number): void {
     if (this.#lifecycle.hasFailed) return;
     const { core, peer } = this.#stateMachines;
+    if (core !== null) this.#syncedZxidByCore.set(core, lastZxid);
     core?.metrics.summaries.syncProcessorBatchSize.add(transactionCount);
     this.#clock.update();
     this.#lifecycle.runGuarded(

@@ -63,6 +63,7 @@ function getTrustStoreWarnings(stores: MonitoredStores, prefix: TlsPrefix, nowMs
       "Add a renewed certificate to the trust store, because certificates are rejected while their CA " +
         "is outside its validity period",
       code,
+      certificate.fingerprint256,
     );
   });
 }
@@ -92,6 +93,7 @@ function getKeyStoreWarnings(entries: readonly KeyStoreEntry[], prefix: TlsPrefi
       `Add a renewed certificate to the key store, because ${peers} reject certificates outside their ` +
         "validity period",
       isWithinPeriod(validity, nowMs) ? "ENDING_CERTIFICATE" : invalidCode,
+      entry.chain[0].fingerprint256,
     );
   });
 }

@@ -1,0 +1,48 @@
+import { existsSync } from "node:fs";
+import type { ExpectedFiles } from "../../server/disk/directoryLock.ts";
+import type { DataLocation } from "./dataLocation.ts";
+import type { DryRunResult } from "./dryRunStartup.ts";
+import type { Finding } from "./reportFormat.ts";
+
+/**
+ * Returns whether readable files lack something that the running server has written or is writing.
+ *
+ * @param expected What the server reported before the files were read.
+ * @param queryAgain Confirms a difference, because the server may have truncated or purged a log meanwhile.
+ */
+export async function hasDeletedFiles(
+  { dirs }: DataLocation,
+  { dryRun, findings }: { readonly dryRun: DryRunResult | null; readonly findings: readonly Finding[] },
+  expected: ExpectedFiles | null,
+  queryAgain: () => Promise<ExpectedFiles | null>,
+): Promise<boolean> {
+  // Files that prevent a restart have their own finding.
+  if (expected === null || findings.some(({ weight }) => weight === "refused")) return false;
+  const reachedZxids = [0n, dryRun?.lastZxid ?? 0n, dryRun?.snapshotZxid ?? 0n];
+  const isMissing = (storedZxid = "0"): boolean => reachedZxids.every((zxid) => zxid < BigInt(storedZxid));
+  const { storedZxid, currentLog } = expected;
+  if (isMissing(storedZxid) && isMissing((await queryAgain())?.storedZxid)) return true;
+  // A snapshot does not help if the server continues to write to a deleted log.
+  return (
+    currentLog !== undefined &&
+    !existsSync(`${dirs.logs}/${currentLog}`) &&
+    (await queryAgain())?.currentLog === currentLog
+  );
+}
+
+export function createDeletedFilesFinding(location: DataLocation): Finding {
+  const dirs = [...new Set([location.dirs.snapshots, location.dirs.logs])].join(" and ");
+  return {
+    kind: "missing-log",
+    weight: "todo",
+    cause:
+      `files that the running server needs are missing from ${dirs}: they were deleted, or dataLogDir is ` +
+      "another directory",
+    loss:
+      "none while the server is running, but " +
+      (location.isMember
+        ? "after a crash, only the other members would have the writes in deleted files"
+        : "a restart would lose the writes in deleted files"),
+    next: { type: "backUpAndRestart", location },
+  };
+}

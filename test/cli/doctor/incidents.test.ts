@@ -1,0 +1,186 @@
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { expect } from "chai";
+import type { Finding } from "../../../src/cli/doctor/reportFormat.ts";
+import { createCertificate } from "../../harness/certificates.ts";
+import { findFreePorts } from "../../harness/freePorts.ts";
+import { skipUnless } from "../../harness/platform.ts";
+import { waitFor } from "../../harness/poll.ts";
+import { join, toForwardSlashes } from "../../harness/portablePaths.ts";
+import { RawClient } from "../../harness/rawClient.ts";
+import { SpawnedServer, writeConfig } from "../../harness/spawnedServer.ts";
+import { zabraArgs } from "../../harness/zabraCommand.ts";
+import { runCli } from "../cliProcess.ts";
+
+type Settings = Parameters<typeof writeConfig>[1];
+
+interface RunningServer {
+  readonly process: SpawnedServer;
+  readonly configFile: string;
+  readonly dataDir: string;
+  readonly port: number;
+}
+
+async function runDoctor(...args: string[]): Promise<{ verdict: string; findings: Finding<string>[] }> {
+  return JSON.parse((await runCli("doctor", "--json", ...args)).stdout);
+}
+
+async function getProblems(...args: string[]): Promise<Finding<string>[]> {
+  return (await runDoctor(...args)).findings.filter(({ weight }) => weight !== "note");
+}
+
+describe("zabra doctor during an incident", function () {
+  this.timeout(90_000);
+  let dir = "";
+  const processes: SpawnedServer[] = [];
+
+  beforeEach(() => void (dir = toForwardSlashes(mkdtempSync(join(tmpdir(), "zabra-doctor-")))));
+  afterEach(async () => {
+    await Promise.all(processes.splice(0).map((server) => server.stop("SIGKILL")));
+    rmSync(dir, { recursive: true, force: true });
+  });
+
+  /** Resolves when the server serves clients. */
+  async function start(settings: Settings, args: string[] = [], sid = 1): Promise<RunningServer> {
+    const [configFile, dataDir] = [`${dir}/zoo${sid}.cfg`, `${dir}/${sid}`];
+    const [port] = await findFreePorts(1);
+    mkdirSync(dataDir, { recursive: true });
+    writeFileSync(`${dataDir}/myid`, String(sid));
+    writeConfig(configFile, { dataDir, clientPort: port, "admin.enableServer": false, ...settings });
+    const server = new SpawnedServer([process.execPath, ...zabraArgs, ...args, configFile]);
+    processes.push(server);
+    await server.waitForReadyLine();
+    return { process: server, configFile, dataDir, port };
+  }
+
+  async function getMemberSettings(): Promise<Settings> {
+    const ports = await findFreePorts(6);
+    const entries = [1, 2, 3].map((sid) => [`server.${sid}`, `127.0.0.1:${ports.pop()}:${ports.pop()}`]);
+    return { tickTime: 500, initLimit: 40, syncLimit: 20, ...Object.fromEntries(entries) };
+  }
+
+  /** Resolves with the two followers. */
+  async function startEnsemble(): Promise<RunningServer[]> {
+    const settings = await getMemberSettings();
+    const members = await Promise.all([1, 2, 3].map((sid) => start(settings, [], sid)));
+    return members.filter(({ process }) => !process.lines.join().includes("LEADING"));
+  }
+
+  async function createZnode({ port }: RunningServer, path: string): Promise<void> {
+    const client = await RawClient.openSession(port);
+    await client.create(path);
+    await client.closeSession();
+  }
+
+  function deleteFiles({ dataDir }: RunningServer, pattern: RegExp): void {
+    for (const name of readdirSync(`${dataDir}/version-2`))
+      if (pattern.test(name)) rmSync(`${dataDir}/version-2/${name}`);
+  }
+
+  async function expectMissingLogs(target: string): Promise<void> {
+    const problems = await getProblems(target);
+    expect(problems.map(({ kind }) => kind)).to.include("missing-log");
+  }
+
+  it("names a frozen voter when it runs on a follower", async function () {
+    skipUnless(this, "linux");
+    const [follower, frozenFollower] = await startEnsemble();
+    const getMemberNotes = async (): Promise<string[]> =>
+      (await runDoctor(follower.configFile)).findings.flatMap(({ kind, cause }) =>
+        kind === "member" ? cause : [],
+      );
+    expect(await getMemberNotes()).to.deep.equal([]);
+    frozenFollower.process.child.kill("SIGSTOP");
+    expect((await getMemberNotes()).join()).to.match(
+      new RegExp(`server ${frozenFollower.dataDir.at(-1)} .*may be paused`),
+    );
+  });
+
+  it("reports the deleted logs of a running member", async function () {
+    skipUnless(this, "linux");
+    const [follower] = await startEnsemble();
+    await createZnode(follower, "/a");
+    expect(await getProblems(follower.configFile)).to.deep.equal([]);
+    deleteFiles(follower, /^log\./);
+    await expectMissingLogs(follower.configFile);
+    await expectMissingLogs(follower.dataDir);
+  });
+
+  it("reports the deleted log of a standalone server until a restart, even after a snapshot", async function () {
+    skipUnless(this, "linux");
+    const [adminPort] = await findFreePorts(1);
+    const server = await start({ "admin.enableServer": true, "admin.serverPort": adminPort });
+    await createZnode(server, "/a");
+    deleteFiles(server, /^(log|snapshot)\./);
+    await expectMissingLogs(server.configFile);
+    const backupArgs = ["backup", `${dir}/backups`, "--from", `http://127.0.0.1:${adminPort}`];
+    expect((await runCli(...backupArgs, "--auth", "ip:")).code).to.equal(0);
+    await expectMissingLogs(server.configFile);
+    await server.process.stop();
+    const { configFile, port } = await start({});
+    expect(await getProblems(configFile)).to.deep.equal([]);
+    expect((await runCli("shell", "--server", `127.0.0.1:${port}`, "ls", "/")).stdout).to.include("[a, ");
+  });
+
+  it("does not claim that a running server lacks the settings on its command line", async function () {
+    skipUnless(this, "linux");
+    const jaasOption = `-Djava.security.auth.login.config=${dir}/jaas.conf`;
+    writeFileSync(
+      `${dir}/jaas.conf`,
+      'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob="secret"; };',
+    );
+    const { configFile } = await start(
+      { "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider" },
+      [jaasOption],
+    );
+    const text = JSON.stringify(await runDoctor(configFile));
+    expect(text).to.include("command line").and.not.include("no users are defined");
+    expect(JSON.stringify(await runDoctor(configFile, jaasOption))).not.to.include("command line");
+  });
+
+  it("counts one expiring certificate as one problem, until the server presents a new one", async function () {
+    skipUnless(this, "linux");
+    const notAfter = new Date(Date.now() + 9 * 86_400_000).toISOString().slice(0, 10);
+    const store = `${dir}/store.pem`;
+    writeFileSync(store, createCertificate({ notBefore: "2020", notAfter, hosts: ["localhost"] }).pem);
+    const { configFile } = await start({
+      secureClientPort: 0,
+      "ssl.keyStore.location": store,
+      "ssl.trustStore.location": store,
+    });
+    expect((await runDoctor(configFile)).verdict).to.include("but one problem should be fixed");
+    writeFileSync(store, createCertificate({ hosts: ["localhost"] }).pem);
+    const problems = await getProblems(configFile);
+    expect(problems.map(({ cause }) => cause).join()).to.include("the running server presents");
+  });
+
+  it("reports read-only mode without local sessions as a problem", async function () {
+    skipUnless(this, "linux");
+    const server = await start({ ...(await getMemberSettings()), "readonlymode.enabled": true });
+    await waitFor("read-only mode", () => server.process.lines.join().includes("read-only mode"), {
+      timeoutMs: 30_000,
+    });
+    const problems = await getProblems(server.configFile);
+    expect(problems.map(({ next }) => next).join()).to.include("localSessionsEnabled=true");
+  });
+
+  it("says what it cannot check at an address", async () => {
+    const { port } = await start({});
+    const { code, stdout } = await runCli("doctor", `127.0.0.1:${port}`);
+    expect(code).to.equal(0);
+    expect(stdout).to.match(/^not checked: .*sequence counters/m);
+  });
+
+  it("suggests TLS if a port closes a plaintext connection without a reset", async () => {
+    const listener = createServer((socket) =>
+      socket.on("error", () => undefined).once("data", () => socket.end()),
+    );
+    await once(listener.listen(0, "127.0.0.1"), "listening");
+    const [{ next }] = await getProblems(`127.0.0.1:${(listener.address() as AddressInfo).port}`).finally(
+      () => listener.close(),
+    );
+    expect(next).to.include("--tls");
+  });
+});
