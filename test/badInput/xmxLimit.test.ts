@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
+import { connect } from "../../src/client/node/nodeClient.ts";
 import { runCli } from "../cli/cliProcess.ts";
 import { findFreePorts } from "../harness/freePorts.ts";
 import { sendHttpRequest } from "../harness/httpClient.ts";
@@ -43,6 +44,25 @@ describe("a server with an -Xmx memory limit", function () {
     expect(count * dataBytes).to.be.within(memoryLimitMb * 0.4 * 2 ** 20, memoryLimitMb * 2 ** 20);
     for (let i = 0; i < count; i++) expect(await deleteZnode(`/${i}`)).to.equal(0);
     while ((await createZnode("/again")) !== 0) continue;
+  });
+
+  it("answers du in several pages while it rejects writes", async () => {
+    const smallCount = 6000;
+    const zk = await connect(`127.0.0.1:${await server.ready}`);
+    try {
+      await zk.create("/small");
+      await Promise.all(Array.from({ length: smallCount }, (_, i) => zk.create(`/small/${i}`)));
+    } finally {
+      await zk.close();
+    }
+    let count = 0;
+    while ((await createZnode(`/${count}`)) === 0) count++;
+    const address = `127.0.0.1:${await server.ready}`;
+    const { code, stdout } = await runCli("shell", "--server", address, "--json", "du", "-n", "1");
+    expect(code).to.equal(0);
+    // The root and the three znodes of /zookeeper are counted too.
+    expect(JSON.parse(stdout).znodes).to.equal(count + smallCount + 5);
+    expect(await createZnode(`/${count}`)).to.equal(quotaExceededCode);
   });
 
   it("does not count collectible garbage toward the limit", async () => {
