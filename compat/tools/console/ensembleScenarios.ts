@@ -1,6 +1,7 @@
 import { equal, ok } from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
+import { TestEnsemble } from "../../../test/ensemble/testEnsemble.ts";
 import { EnsembleProcess, type Member } from "./ensembleProcess.ts";
 import type { Scenario } from "./scenario.ts";
 
@@ -100,6 +101,45 @@ export const ensembleScenarios: readonly Scenario[] = [
         await page.getByText("Leader elections").getByRole("link").nth(1).waitFor();
         await page.getByRole("figure").first().locator(".chart-election").nth(1).waitFor();
       }),
+  },
+  {
+    title: "does not label a stopped member as a follower in a replay",
+    run: ({ page }) =>
+      withEnsemble(async (ensemble) => {
+        const [localMember, stoppedMember] = ensemble.followers;
+        await page.goto(`${localMember.url}#/transactions`);
+        await page.getByRole("banner").getByText("follower").waitFor();
+        const zk = await ensemble.connect(localMember);
+        await zk.create("/written");
+        const zxid = await readCzxid(ensemble, stoppedMember, "/written");
+        await zk.close();
+        await page.getByRole("link", { name: zxid }).click();
+        await readReplayCaptions(page);
+        const label = page.locator(".ensemble-name").nth(stoppedMember.id - 1);
+        equal(await label.textContent(), `${stoppedMember.id}follower`);
+        ensemble.stop(stoppedMember);
+        await label.getByText("was follower").waitFor();
+      }),
+  },
+  {
+    title: "does not list a restarted follower as a leader election",
+    async run({ page }) {
+      const ensemble = await TestEnsemble.create(3, [], { "zabra.console": true, "admin.serverPort": 0 });
+      try {
+        await ensemble.start();
+        const [follower] = await ensemble.getFollowers();
+        await follower.stop();
+        await ensemble.start([follower]);
+        await page.goto(`http://127.0.0.1:${follower.adminPort}/#/ensemble`);
+        // The console cannot reach the other members, so it knows only how this member rejoined.
+        await page.locator("option", { hasText: "leader election" }).waitFor({ state: "attached" });
+        await page.getByRole("link", { name: "Charts" }).click();
+        await page.getByRole("figure").first().waitFor();
+        equal(await page.getByText("Leader elections").count(), 0);
+      } finally {
+        await ensemble.close();
+      }
+    },
   },
   {
     title: "reports a loss of quorum in the status bar without a layout shift",

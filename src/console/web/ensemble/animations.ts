@@ -240,7 +240,7 @@ export function buildElectionAnimation(
 }
 
 /** Returns whether a member with this role has no leader. A read-only member is also looking for a leader. */
-export function isLeaderless(role: RoleEvent["role"]): boolean {
+export function isLeaderless(role: MemberStatus["role"]): boolean {
   return role === "looking" || role === "read-only";
 }
 
@@ -310,15 +310,12 @@ export function formatTxnTitle({ type, path, cause }: Pick<TxnEvent, "type" | "p
  *
  * @param receivingMemberId The member that received the client's request, or null if unknown.
  * @param currentEpoch The server's current epoch.
- * @param isHistorical True if the console did not observe the members at the time, so a member with an
- * unknown role may have been unreachable.
  */
 export function buildWriteAnimation(
   txn: TxnEvent,
   members: readonly MemberStatus[],
   receivingMemberId: number | null,
   currentEpoch = 0,
-  isHistorical = false,
 ): Animation {
   const { type, path, steps, zxid, cause } = txn;
   const voterIds = getVoterIds(members);
@@ -328,9 +325,8 @@ export function buildWriteAnimation(
   const reachableIds: number[] = [];
   for (const { id, role } of members)
     if (role === "gone") memberStates.set(id, { isUnreachable: true });
-    // The state is unknown for a historical write, or for a write reported by an observer, which does not
-    // know which followers were connected.
-    else if (role === "unknown" && (isHistorical || steps.length === 0))
+    // A member without a known leader took part only if the trace shows that it did.
+    else if ((role === "unknown" || isLeaderless(role)) && !steps.some((step) => step.id === id))
       memberStates.set(id, { isUnknown: true });
     else reachableIds.push(id);
   const leader =

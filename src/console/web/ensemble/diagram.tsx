@@ -197,9 +197,7 @@ export function EnsembleDiagram({
   const rolesById = new Map(
     members.map((member) => [member.id, getRoleInFrame(frame, isInProgress, member, leaderId)]),
   );
-  const reachableIds = memberIds.filter(
-    (id) => rolesById.get(id) !== "gone" && rolesById.get(id) !== "unknown",
-  );
+  const reachableIds = memberIds.filter((id) => isReachable(rolesById.get(id)));
   const messages = (frame?.messages ?? []).filter(({ to }) => rolesById.get(Number(to)) !== "gone");
   const tally = frame?.tally ?? null;
   // Draw links from every member to the leader, or between all members during an election.
@@ -245,6 +243,7 @@ export function EnsembleDiagram({
           key={member.id}
           id={member.id}
           role={rolesById.get(member.id) ?? member.role}
+          currentRole={member.role}
           state={
             (!haveMessagesArrived && messages.some(({ to }) => to === member.id)
               ? previousFrame
@@ -290,11 +289,15 @@ function getRoleInFrame(
   if (frame === null || role === "observer" || role === "standalone") return role;
   const { isUnreachable, isUnknown, vote } = frame.memberStates.get(id) ?? {};
   if (isUnreachable === true || (isInProgress && role === "gone")) return "gone";
-  if (isObserver === true) return "observer";
   // A member whose vote has not arrived may be following a leader on the other side of a partition.
   if (isUnknown === true) return isInProgress ? role : "unknown";
+  if (isObserver === true) return "observer";
   if (leaderId === null) return isInProgress && vote === undefined ? role : "looking";
   return id === leaderId ? "leader" : "follower";
+}
+
+function isReachable(role: MemberStatus["role"] | undefined): boolean {
+  return role !== "gone" && role !== "unknown";
 }
 
 function isPartitioned(a: MessageEndpoint, b: MessageEndpoint): boolean {
@@ -304,6 +307,8 @@ function isPartitioned(a: MessageEndpoint, b: MessageEndpoint): boolean {
 interface MemberCardProps {
   readonly id: number;
   readonly role: MemberStatus["role"];
+  /** The role in the member table, which a replay may not show. */
+  readonly currentRole: MemberStatus["role"];
   readonly state: MemberState;
   /** The zxid of the transaction that `state` refers to. */
   readonly zxid: string | null;
@@ -311,14 +316,16 @@ interface MemberCardProps {
 }
 
 /** A member in the diagram: its ID, its role, and either its progress on the write or its vote. */
-function MemberCard({ id, role, state, zxid, box }: MemberCardProps): JSX.Element {
+function MemberCard({ id, role, currentRole, state, zxid, box }: MemberCardProps): JSX.Element {
   // A standalone server has ID 0.
   const isPaused = faultControllerState.value?.members[Math.max(id, 1) - 1]?.state === "paused";
+  // The last frame of a replay stays on display, so it must not suggest that a lost member is still up.
+  const tense = isReachable(role) && !isReachable(currentRole) ? "was " : "";
   return (
     <div class={`ensemble-member ${role}`} style={toPositionStyle(box, box)}>
       <div class="ensemble-name">
         <b>{id}</b>
-        {isPaused ? "paused" : formatRole(role)}
+        {isPaused ? "paused" : tense + formatRole(role)}
       </div>
       {state.vote !== undefined && (
         <div class="ensemble-log vote">

@@ -97,6 +97,19 @@ function getResultingEpoch({ events }: Election): number | null {
 }
 
 /**
+ * Returns whether the reporter only found a leader that was already established, after a restart or after
+ * losing contact with that same leader.
+ */
+export function isRejoin({ events, previousLeaderId, reporterId }: Election): boolean {
+  const lastEvent = events.at(-1);
+  const leaderId = lastEvent?.kind === "role" ? lastEvent.leader : undefined;
+  if (leaderId === undefined || leaderId === reporterId) return false;
+  if (previousLeaderId !== null && previousLeaderId !== leaderId) return false;
+  // Earlier votes prove nothing, because a member resends its last vote on each new connection.
+  return events.some((event) => event.kind === "vote" && event.from === leaderId && event.state === "leader");
+}
+
+/**
  * Returns the first election of each epoch. Later elections in the same epoch only reflect members rejoining
  * the existing leader.
  */
@@ -149,7 +162,6 @@ export function listAnimations(
         txn.members,
         txn.via ?? (txn.session === localSessionId ? id : null),
         epoch ?? 0,
-        txn.receivedMs === -Infinity,
       ),
   }));
   const electionEntries = elections.map((election): AnimationEntry => ({

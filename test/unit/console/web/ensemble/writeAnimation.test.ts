@@ -116,6 +116,15 @@ describe("buildWriteAnimation", () => {
     expect(client).to.equal(null);
   });
 
+  for (const role of ["unknown", "looking"] as const)
+    it(`does not assume that a member in the role ${role} took part`, () => {
+      const members = [threeMembers[0], createMember(2, role), threeMembers[2]];
+      const steps = txn.steps.filter(({ id }) => id !== 2);
+      const { frames } = buildWriteAnimation({ ...txn, steps }, members, 1);
+      expect(frames.flatMap(({ messages }) => messages.map(({ to }) => to))).not.to.include(2);
+      expect(frames.at(-1)?.memberStates.get(2)).to.deep.equal({ isUnknown: true });
+    });
+
   it("draws no messages to a member that is down", () => {
     const members = [threeMembers[0], createMember(2, "gone"), threeMembers[2]];
     const { frames } = buildWriteAnimation(txn, members, 1);
