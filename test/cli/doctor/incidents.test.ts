@@ -161,6 +161,7 @@ describe("zabra doctor during an incident", function () {
     const server = await start({ ...(await getMemberSettings()), "readonlymode.enabled": true });
     await waitFor("read-only mode", () => server.process.lines.join().includes("read-only mode"), {
       timeoutMs: 30_000,
+      intervalMs: 20,
     });
     const problems = await getProblems(server.configFile);
     expect(problems.map(({ next }) => next).join()).to.include("localSessionsEnabled=true");
