@@ -9,7 +9,10 @@ export class ConsoleServer extends Server {
   readonly url = `${this.adminUrl}/`;
 
   /** @param overrides zoo.cfg settings that extend or override the defaults. */
-  static async create(overrides: Settings = {}): Promise<ConsoleServer> {
+  static async create(
+    overrides: Settings = {},
+    environment: Readonly<Record<string, string>> = {},
+  ): Promise<ConsoleServer> {
     const settings = {
       tickTime: 500,
       maxClientCnxns: 0,
@@ -22,6 +25,7 @@ export class ConsoleServer extends Server {
       profile: "plain",
       hasAdminServer: true,
       settings,
+      environment,
     }).start();
   }
 

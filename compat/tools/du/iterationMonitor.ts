@@ -1,0 +1,22 @@
+// Preloaded into the server by check.ts. Appends the CPU time of each long event-loop iteration, in ms, to the
+// file that ITERATION_LOG names. Unlike wall time, CPU time hardly depends on other load on the machine.
+import { appendFileSync, readFileSync } from "node:fs";
+import { isMainThread } from "node:worker_threads";
+
+const minLoggedMs = 2;
+
+/** The kernel updates this value on each scheduler tick, so it can be off by a few milliseconds. */
+function readCpuMs(): number {
+  return Number(readFileSync("/proc/thread-self/schedstat", "utf8").split(" ", 1)[0]) / 1e6;
+}
+
+const logFile = process.env["ITERATION_LOG"];
+if (isMainThread && logFile !== undefined) {
+  let previousCpuMs = readCpuMs();
+  // An iteration that exceeds the interval is always followed by this timer.
+  setInterval(() => {
+    const cpuMs = readCpuMs();
+    if (cpuMs - previousCpuMs >= minLoggedMs) appendFileSync(logFile, `${cpuMs - previousCpuMs}\n`);
+    previousCpuMs = cpuMs;
+  }, 1).unref();
+}
