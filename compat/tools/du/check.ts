@@ -76,7 +76,7 @@ async function runShellDu({ connectString }: ConsoleServer): Promise<number> {
   return JSON.parse(stdout).znodes;
 }
 
-/** Opens the console. Resolves with a function that measures `/`, and returns the number of znodes in `/t`. */
+/** Opens the console. Resolves with a function that measures `/` and returns the znode count of `/t`. */
 async function openConsole(browser: Browser, { url }: ConsoleServer): Promise<() => Promise<number>> {
   const page = await browser.newPage();
   page.setDefaultTimeout(scanTimeoutMs);

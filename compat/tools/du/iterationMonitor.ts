@@ -1,5 +1,5 @@
-// Preloaded into the server by check.ts. Appends the CPU time of each long event-loop iteration, in ms, to the
-// file that ITERATION_LOG names. Unlike wall time, CPU time hardly depends on other load on the machine.
+// Preloaded into the server by check.ts. Appends the CPU time of each long event-loop iteration, in ms, to
+// the file that ITERATION_LOG names. Unlike wall time, CPU time hardly depends on other load.
 import { appendFileSync, readFileSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
 
