@@ -4,7 +4,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 
 const { npm_old_version: oldVersion, npm_new_version: newVersion } = process.env;
-const prefixes = ["zabra-", "zabra_", "zabra:"];
+const prefixes = ["zabra-", "zabra_", "zabra:", "<zabra.version>"];
 const grepArgs = prefixes.flatMap((prefix) => ["-e", prefix + oldVersion]);
 const { stdout } = spawnSync("git", ["grep", "-lIzF", ...grepArgs, "--", ":!CHANGELOG.md"], {
   encoding: "utf8",

@@ -18,17 +18,21 @@ export const junitVersion = "5.13.4";
 const junitArtifact = "org.junit.platform:junit-platform-console-standalone:1.13.4";
 const javaCache = join(cacheDirectory, "java");
 
+/** Windows needs a shell to start Maven. */
+const shell = process.platform === "win32";
+
+/** @param {string} tool @param {string} product */
+function requireTool(tool, product) {
+  if (spawnSync(tool, ["--version"], { shell }).status === 0) return;
+  throw Object.assign(new Error(`${tool} was not found; install ${product}`), { code: "MISSING_TOOL" });
+}
+
 /**
- * Runs a tool. Pass only arguments without spaces, because Windows needs a shell to start Maven.
+ * Runs a tool. The arguments must not contain spaces, because the shell would split them.
  * @param {string} tool @param {readonly string[]} args @param {string} cwd
  */
 function runTool(tool, args, cwd) {
-  const options = { cwd, shell: process.platform === "win32" };
-  if (spawnSync(tool, ["--version"], options).status !== 0) {
-    const message = `${tool} was not found; install ${tool === "mvn" ? "Maven" : "JDK 11 or later"}`;
-    throw Object.assign(new Error(message), { code: "MISSING_TOOL" });
-  }
-  const { status, stdout, stderr } = spawnSync(tool, args, { ...options, encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync(tool, args, { cwd, shell, encoding: "utf8" });
   if (status !== 0)
     throw new Error(`${tool} ${args.join(" ")} exited with code ${status}:\n${stdout}${stderr}`);
 }
@@ -40,6 +44,7 @@ function runTool(tool, args, cwd) {
 function fetchJunit(buildDirectory) {
   const name = `${junitArtifact.split(":").slice(1).join("-")}.jar`;
   if (!existsSync(join(javaCache, name))) {
+    requireTool("mvn", "Maven");
     const goal = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy";
     runTool("mvn", ["-q", "-B", goal, `-Dartifact=${junitArtifact}`, "-DoutputDirectory=."], buildDirectory);
     renameSync(join(buildDirectory, name), join(javaCache, name));
@@ -80,6 +85,7 @@ public final class TestServer implements AutoCloseable `,
  * @param {ReturnType<typeof listJavaSources>} sources
  */
 export function compileJava(sources) {
+  requireTool("javac", "JDK 11 or later");
   mkdirSync(javaCache, { recursive: true });
   const directory = mkdtempSync(join(javaCache, "build-"));
   try {

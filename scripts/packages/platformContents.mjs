@@ -10,15 +10,15 @@ import { cacheDirectory, readSource } from "./sources.mjs";
 /**
  * Returns the license file of the Node.js release in the executable, from the download cache of the build.
  * @param {Buffer} executable
- * @param {string} platform
  */
-function findNodeLicense(executable, platform) {
+function findNodeLicense(executable) {
   // Node.js embeds this address as process.release.headersUrl.
   const end = executable.indexOf("-headers.tar.gz");
   const [, version] = /node-v([\d.]+)$/.exec(executable.toString("latin1", end - 32, end)) ?? [];
   if (version === undefined)
     throw new Error("cannot find the Node.js version in the executable; pass its license as nodeLicense");
-  return join(dirname(fetchNode(platform, version, join(cacheDirectory, "node")).path), "..", "LICENSE");
+  // The license is the same on all platforms, but the packages for Windows omit it.
+  return join(dirname(fetchNode("linux-x64", version, join(cacheDirectory, "node")).path), "..", "LICENSE");
 }
 
 /** @param {import("./index.mjs").PlatformOptions} options */
@@ -32,7 +32,7 @@ export function readPlatformContents(options) {
     executable: { name: options.platform === "win32" ? "zabra.exe" : "zabra", data, isExecutable: true },
     licenses: [
       { name: "LICENSE", data: readSource("LICENSE") },
-      { name: "LICENSE-node", data: readFileSync(options.nodeLicense ?? findNodeLicense(data, platform)) },
+      { name: "LICENSE-node", data: readFileSync(options.nodeLicense ?? findNodeLicense(data)) },
       { name: "LICENSE-third-party", data: readSource("dist/licences.txt") },
     ],
   };

@@ -5,7 +5,7 @@ import { readSource } from "./sources.mjs";
 import { writeZip } from "./zip.mjs";
 
 /** Maps each module of the wheel to its source in integrations/python. */
-export const pythonModules = {
+const pythonModules = {
   "zabra/__init__.py": "wheel/zabra/__init__.py",
   "zabra/__main__.py": "wheel/zabra/__main__.py",
   "zabra/pytest_plugin.py": "wheel/zabra/pytest_plugin.py",

@@ -2,6 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { runScript } from "../../deployments/manual/shell.ts";
 import { repoRoot } from "../../harness/paths.ts";
+import type { Shell } from "./user.ts";
 
 /** Returns a page's sections, keyed by title. The text before the first heading has the title "". */
 export function readSections(page: string): Map<string, string> {
@@ -11,22 +12,22 @@ export function readSections(page: string): Map<string, string> {
 
 /**
  * Runs the shell blocks of a documentation section and saves its other code blocks as files, in order.
- * Returns the shell commands. A file with "job" in its name is saved under a second name too, so that two
- * test files use the same znode paths concurrently.
+ * Returns the output of the shell blocks. A file with "job" in its name is saved under a second name too,
+ * so that two test files use the same znode paths concurrently.
  *
- * @param preamble Commands that the reader has already entered in the same shell.
+ * @param exports The `export` commands that the reader has entered in the same shell. New ones are appended.
  */
 export async function runSection(
   text: string | undefined,
-  context: { readonly cwd: string; readonly env: NodeJS.ProcessEnv },
-  preamble: readonly string[] = [],
-): Promise<string[]> {
+  context: Shell,
+  exports: string[] = [],
+): Promise<string> {
   if (text === undefined) throw new Error("the page has no such section");
-  const commands: string[] = [];
+  let output = "";
   for (const { 1: language, 2: block, index } of text.matchAll(/^```(\w+)\n([^]*?)^```$/gm)) {
     if (language === "sh") {
-      await runScript([...preamble, block].join("\n"), { ...context, timeout: 300_000 });
-      commands.push(block);
+      output += await runScript([...exports, block].join("\n"), { ...context, timeout: 300_000 });
+      exports.push(...(block.match(/^export .*/gm) ?? []));
       continue;
     }
     const [, name] = /Save this as `([^`]+)`:\s*$/.exec(text.slice(0, index)) ?? [];
@@ -37,5 +38,5 @@ export async function runSection(
     if (duplicateName !== name)
       writeFileSync(join(context.cwd, duplicateName), block.replaceAll("Job", "Twin"));
   }
-  return commands;
+  return output;
 }

@@ -1,106 +1,128 @@
 /**
- * Follows the instructions in docs/testing.md and its subpages as a reader would.
+ * Follows the instructions in docs/testing.md and its subpages as a reader would, and then checks the
+ * installed packages.
  *
- *   npx tsx compat/tools/testing/guide.ts [section…]
+ *   npx tsx compat/tools/testing/guide.ts [--from dist/release] [section…]
  *
  * Each section of the main page gets its own directory, which the subpages continue to use. Commands are run
- * exactly as written, and each program is saved under the file name given in the preceding sentence.
+ * exactly as written, and each program is saved under the file name given in the preceding sentence. Python,
+ * Java and Go run as a user without root privileges and without Node.js. With `--from`, the files come from
+ * that directory instead of being built.
  */
-import { spawn, spawnSync } from "node:child_process";
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, chownSync, copyFileSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { runScript } from "../../deployments/manual/shell.ts";
-import { repoRoot } from "../../harness/paths.ts";
+import { parseArgs } from "node:util";
+import { hostPlatform } from "../../../scripts/nodeBinary.mjs";
+import { check, finishAndExit, printSkipped } from "../../../test/harness/results.ts";
+import { repoRoot, zabraBin } from "../../harness/paths.ts";
 import { readSections, runSection } from "./examples.ts";
+import { checkGoModule } from "./go/module.ts";
+import { checkJavaArtifacts } from "./java/artifacts.ts";
+import { assertFails, run, writeProjectFile } from "./project.ts";
+import { checkWheel } from "./python/wheel.ts";
+import { buildReleaseFiles } from "./releaseFiles.ts";
+import { createPublicDirectory, createUser, createUserDirectory, shareGoCache, type Shell } from "./user.ts";
 
-const dir = mkdtempSync(join(tmpdir(), "zabra-testing-"));
-const tarball = "zabra-0.1.0.tgz";
-const pythonEnv = spawnSync(join(repoRoot, "compat/clients/python/environment"), {
-  encoding: "utf8",
-}).stdout.trim();
-const env = {
-  ...process.env,
-  CI: "true",
-  npm_config_prefix: join(dir, "global"),
-  GOFLAGS: "-modcacherw",
-  GOTOOLCHAIN: "local",
-  PATH: `${join(dir, "global", "bin")}:${pythonEnv}/bin:${process.env["PATH"]}`,
-};
+if (hostPlatform !== "linux-x64") {
+  printSkipped("the guide names the files for linux-x64");
+  process.exit(0);
+}
+const { values, positionals } = parseArgs({ options: { from: { type: "string" } }, allowPositionals: true });
+const dir = createPublicDirectory();
+const releaseDir = values.from ?? join(dir, "release");
+const user = createUser(dir);
+const sections = readSections("docs/testing.md");
+const parallelSections = readSections("docs/testing/parallel.md");
+const bugSections = readSections("docs/testing/client-bugs.md");
 
-/** Files that the documentation assumes each project already contains. */
-const projectFiles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  TypeScript: { "package.json": '{ "private": true }' },
-  Java: { "pom.xml": readFileSync(join(repoRoot, "compat/tools/testing/page.pom.xml"), "utf8") },
-  Go: { "go.mod": "module example\n\ngo 1.21\n" },
-};
-
-function createProjectDir(section: string): string {
-  const path = join(dir, section);
-  mkdirSync(path);
-  copyFileSync(join(dir, tarball), join(path, tarball));
-  for (const [name, text] of Object.entries(projectFiles[section] ?? {}))
-    writeFileSync(join(path, name), text);
-  return path;
+/** Copies a release file as a download does, which drops the execute permission. */
+function download(name: string, cwd: string): void {
+  const { uid, gid } = statSync(cwd);
+  copyFileSync(join(releaseDir, name), join(cwd, name));
+  chownSync(join(cwd, name), uid, gid);
+  chmodSync(join(cwd, name), 0o644);
 }
 
-const parallelSections = readSections("docs/testing/parallel.md");
-/** Subpage sections, keyed by the main page section whose project directory they reuse. */
-const subpageSections: Readonly<Record<string, readonly (string | undefined)[]>> = {
-  Python: [readSections("docs/testing/client-bugs.md").get("Run a test"), parallelSections.get("pytest")],
-  Java: [parallelSections.get("JUnit 5")],
-  Go: [parallelSections.get("Go")],
-};
-/**
- * Environment in which pip installs into a separate directory, so that a pytest plugin does not leak into the
- * Python environment shared with other checks.
- */
-const isolatedPipEnv = { ...env, PIP_TARGET: join(dir, "pip"), PYTHONPATH: join(dir, "pip") };
+/** Creates a project with the files that the guide's table lists for the language. */
+function createProject(language: string): string {
+  const cwd = createUserDirectory(join(dir, `${language} project`));
+  const row = sections.get("Install")?.match(new RegExp(`^\\| ${language} \\|.*`, "m"))?.[0] ?? "";
+  for (const [, name] of row.matchAll(/`([^`]+)`/g)) download(name, cwd);
+  return cwd;
+}
 
-const selectedSections = process.argv.slice(2);
-const packArgs = ["pack", "--ignore-scripts", "--silent", "--pack-destination", dir];
-if (spawnSync("npm", packArgs, { cwd: repoRoot }).status !== 0) throw new Error("npm pack failed");
-const sections = readSections("docs/testing.md");
-const assignments: string[] = [];
-await check("the package installs as documented", async () => {
-  const commands = await runSection(sections.get("Install"), { cwd: createProjectDir("start"), env });
-  // Carry variable assignments over to later code blocks, because each block runs in a new shell here,
-  // whereas a user would run all of them in one shell.
-  assignments.push(
-    ...commands
-      .join("")
-      .split("\n")
-      .filter((line) => /^\w+=/.test(line)),
-  );
-});
-for (const [title, text] of sections) {
-  if (
-    title === "Install" ||
-    !text.includes("```") ||
-    (selectedSections.length > 0 && !selectedSections.includes(title))
-  )
-    continue;
-  const cwd = createProjectDir(title);
-  await check(title, async () => void (await runSection(text, { cwd, env }, assignments)));
-  for (const subpageSection of subpageSections[title] ?? [])
-    await check(`${title}: the examples on the subpages work`, async () => {
-      await runSection(subpageSection, { cwd, env: isolatedPipEnv }, assignments);
+/** Runs sections in one shell. Each must print its pattern, because Maven succeeds even if it runs no test. */
+async function follow(
+  language: string,
+  shell: Shell,
+  ...steps: [string | undefined, RegExp][]
+): Promise<void> {
+  const exports: string[] = [];
+  for (const [index, [text, pattern]] of steps.entries())
+    await check(`${language}, section ${index + 1}`, async () => {
+      assert.match(await runSection(text, shell, exports), pattern);
     });
 }
+
+const checksByLanguage: Readonly<Record<string, (cwd: string) => Promise<void>>> = {
+  async Java(cwd) {
+    const shell = { ...user, cwd };
+    await follow(
+      "Java",
+      shell,
+      [sections.get("Java"), /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0\b/],
+      [parallelSections.get("JUnit 5"), /Tests run: 3, Failures: 0, Errors: 0, Skipped: 0\b/],
+    );
+    await checkJavaArtifacts(shell);
+  },
+  async Python(cwd) {
+    await run({ ...user, cwd }, "python3 -m venv .venv");
+    const shell = { ...user, cwd, env: { ...user.env, PATH: `${cwd}/.venv/bin:${user.env["PATH"]}` } };
+    for (const name of readdirSync(releaseDir)) if (/^zabra-[\d.]+\.tgz$/.test(name)) download(name, cwd);
+    await follow(
+      "Python",
+      shell,
+      [sections.get("Python"), / 2 passed/],
+      [bugSections.get("Run a test"), / 1 passed/],
+      [parallelSections.get("pytest"), / 4 passed/],
+    );
+    await checkWheel(shell);
+  },
+  async Go(cwd) {
+    const shell = { ...user, cwd, env: { ...user.env, GOCACHE: shareGoCache(dir) } };
+    await run(shell, "go mod init example");
+    await follow("Go", shell, [sections.get("Go"), /^PASS$/m], [parallelSections.get("Go"), /^PASS$/m]);
+    await checkGoModule(shell);
+  },
+  async TypeScript(cwd) {
+    const shell = { cwd, env: { ...process.env, CI: "true", NO_COLOR: "1" } };
+    writeProjectFile(shell, "package.json", '{ "private": true }');
+    await follow("TypeScript", shell, [sections.get("TypeScript"), /Tests +3 passed/]);
+  },
+};
+
+if (values.from === undefined) await buildReleaseFiles(releaseDir);
+await check("the user is not root and has no Node.js", () =>
+  assertFails(user, "{ id -u; command -v node npx zabra; }", /^[1-9]\d*\n$/),
+);
+const languages = positionals.length > 0 ? positionals : Object.keys(checksByLanguage);
+const checkLanguage = (language: string): Promise<void> =>
+  check(language, () => checksByLanguage[language](createProject(language)));
+// Vitest's timeouts are too short for a busy machine. The other languages overlap their downloads.
+if (languages.includes("TypeScript")) await checkLanguage("TypeScript");
+await Promise.all(languages.filter((language) => language !== "TypeScript").map(checkLanguage));
 await check("curl", async () => {
-  const server = spawn(join(dir, "global", "bin", "zabra"), ["dev"], {
-    env,
-    stdio: ["pipe", "pipe", "inherit"],
-  });
+  const server = spawn(process.execPath, [zabraBin, "dev"], { stdio: ["pipe", "pipe", "inherit"] });
   const [line] = (await once(server.stdout, "data")) as [Buffer];
   const { control: controlUrl } = JSON.parse(String(line)) as { control: string };
   const [, command] =
     /^```sh\n([^]*?)^```$/m.exec(readFileSync(join(repoRoot, "docs/reference/test-api.md"), "utf8")) ?? [];
-  const output = await runScript(`control=${controlUrl}\n${command}`, { cwd: dir, env });
+  const output = await run(user, `control=${controlUrl}\n${command}`);
   server.stdin.end();
   await once(server, "exit");
-  if (output !== '{"id":"1"}\n') throw new Error(output);
+  assert.equal(output, '{"id":"1"}\n');
 });
 finishAndExit(dir);

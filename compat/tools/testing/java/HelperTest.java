@@ -17,7 +17,10 @@ import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryNTimes;
 import org.apache.zookeeper.KeeperException.ConnectionLossException;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +29,7 @@ import zabra.ZabraServer;
 /** Tests the operations of integrations/java/ZabraServer.java with a Curator client. */
 class HelperTest {
   @RegisterExtension static final ZabraServer zookeeper = new ZabraServer();
+  private static String classAddress;
 
   private final BlockingQueue<ConnectionState> states = new LinkedBlockingQueue<>();
   private CuratorFramework client;
@@ -45,6 +49,35 @@ class HelperTest {
   @AfterEach
   void close() {
     if (client != null) client.close();
+  }
+
+  @BeforeAll
+  static void recordAddress() {
+    classAddress = zookeeper.connectString();
+  }
+
+  @AfterAll
+  static void keepsServerAfterNestedClass() {
+    assertEquals(classAddress, zookeeper.servers().get(0).get("connectString"));
+  }
+
+  @Nested
+  class NestedClass {
+    @Test
+    void usesServerOfEnclosingClass() {
+      assertEquals(classAddress, zookeeper.connectString());
+    }
+  }
+
+  @Nested
+  class InstanceField {
+    @RegisterExtension final ZabraServer own = new ZabraServer().start();
+    private final String address = own.connectString();
+
+    @Test
+    void keepsServerThatWasAlreadyStarted() {
+      assertEquals(address, own.connectString());
+    }
   }
 
   @Test
