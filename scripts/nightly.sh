@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the checks that take too long for .ci/run. Arguments select the check groups to run:
 #   fuzz kill folders older disk suites simulate matrix ensemble three apache310 recipes mutants difference
-#   packages engines kubernetes observe console platforms certificates alerts availability heavy
+#   packages engines kubernetes observe console platforms certificates alerts systems availability heavy
 # SHARE scales each loop's duration, frame count and seed count, as a percentage (default: 100). The differential
 # fuzzer runs for DIFF_MINUTES (default: 60) on each of DIFF_SEEDS (default: three fixed seeds and a random one).
 # A full run takes all night.
@@ -92,6 +92,9 @@ for version in 20 24; do
 done
 is_selected alerts && .ci/tools prometheus=prometheus
 is_selected alerts && run_check npx tsx compat/tools/alerts/check.ts
+for system in kafka solr; do
+  is_selected systems && run_check npx tsx compat/systems/check.ts "$system"
+done
 is_selected packages && run_check npm run --silent compat:managers
 is_selected kill && run_check npm run --silent loop:kill -- --seconds "$(scale 600)"
 is_selected folders && run_check npm run --silent loop:folders -- --seconds "$(scale 600)"
