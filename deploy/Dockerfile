@@ -1,4 +1,5 @@
-# Zabra with the variables, directories, user and ports of the official ZooKeeper image.
+# Zabra with the variables, directories, users and ports of the official ZooKeeper image, and those of the Confluent,
+# Bitnami and wurstmeister images.
 # In a checkout: docker build -f deploy/Dockerfile -t zabra .
 
 FROM node:24-slim AS build
@@ -17,21 +18,35 @@ ENV ZOO_CONF_DIR=/conf \
     ZOO_LOG_DIR=/logs \
     ZOOCFGDIR=/conf \
     PATH=$PATH:/zabra/bin
-# Install the Kerberos library, and the tools that health checks and scripts for the official image use.
+# Install the Kerberos library, and the tools that health checks and scripts for the original images use.
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends ca-certificates gosu libgssapi-krb5-2 netcat-openbsd procps wget \
+ && apt-get install --yes --no-install-recommends ca-certificates curl gosu libgssapi-krb5-2 netcat-openbsd procps wget \
  && rm -rf /var/lib/apt/lists/*
-# The official image's user has ID 1000, which the base image assigns to the user node.
+# The official image's user has ID 1000, which the base image assigns to the user node. As in the Confluent and
+# Bitnami images, any user in group 0 can write to the directories.
 RUN userdel --remove node \
  && groupadd --gid 1000 zookeeper \
  && useradd --uid 1000 --gid zookeeper --no-create-home --home-dir / zookeeper \
- && install --directory --owner=zookeeper --group=zookeeper /conf /data /datalog /logs
+ && install --directory --owner=zookeeper --group=0 --mode=775 /conf /data /datalog /logs \
+    /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log /etc/kafka /opt/zookeeper-3.4.13/data \
+ && install --directory --owner=1001 --group=0 --mode=775 /bitnami /bitnami/zookeeper /bitnami/zookeeper/data
 # Link the official image's installation directory, for scripts that use absolute paths. Create only one link, because
 # scripts expect /apache-zookeeper-*-bin to expand to a single path.
 ARG APACHE_VERSION=3.9.6
 RUN mkdir -p /zabra/bin \
  && ln -s zabra.js /zabra/bin/zabra \
  && ln -s zabra "/apache-zookeeper-$APACHE_VERSION-bin"
+# Provide the other images' commands. These are copies, because a file that is mounted over a link replaces its target.
+COPY deploy/image-commands.sh /zabra/
+RUN for path in /etc/confluent/docker/run /usr/bin/cub /usr/bin/zookeeper-shell /usr/bin/zookeeper-server-start \
+      /opt/bitnami/scripts/zookeeper/entrypoint.sh /opt/bitnami/scripts/zookeeper/run.sh \
+      /opt/bitnami/scripts/zookeeper/healthcheck.sh /entrypoint.sh /run.sh /usr/bin/start-zk.sh; do \
+      install -D /zabra/image-commands.sh "$path"; \
+    done \
+ && for dir in /opt/bitnami/zookeeper /opt/zookeeper-3.4.6 /opt/zookeeper-3.4.13 \
+      /zookeeper-3.4.9 /zookeeper-3.4.10 /zookeeper-3.4.11 /zookeeper-3.4.12 /zookeeper-3.4.13 /zookeeper-3.4.14; do \
+      mkdir -p "$dir/conf" && ln -s /zabra/bin "$dir/bin"; \
+    done
 COPY --chown=zookeeper:zookeeper deploy/logback.xml /conf/
 COPY deploy/docker-entrypoint.sh /
 COPY --from=build /zabra/dist/licences.txt /zabra/LICENSE /zabra/
@@ -42,6 +57,7 @@ COPY --from=build /zabra/node_modules/@koromix /zabra/node_modules/@koromix
 
 # Scripts call bin/zkServer.sh relative to the working directory.
 WORKDIR /zabra
+# The other images' directories are not volumes, which would hide the data in a volume that is mounted above them.
 VOLUME ["/data", "/datalog", "/logs"]
 # The client, quorum, election and AdminServer ports.
 EXPOSE 2181 2888 3888 8080

@@ -53,6 +53,18 @@ async function buildLauncher() {
   });
 }
 
+/** Builds the program behind the image's entry point. It is separate because every container start loads it. */
+async function buildContainerProgram() {
+  await build({
+    absWorkingDir: root,
+    entryPoints: ["src/cli/container/entryPointMain.ts"],
+    outfile: join(binDir, "container.js"),
+    bundle: true,
+    platform: "node",
+    format: "cjs",
+  });
+}
+
 /** Bundles an entry module into `name`.js and returns the bundled modules. */
 async function buildProgram(name, entry, externalFiles) {
   const { files, modules } = await bundleModules({
@@ -154,6 +166,7 @@ for (const dir of [binDir, packageDir]) {
   writeFileSync(join(dir, "package.json"), '{ "type": "commonjs" }\n');
 }
 await buildLauncher();
+await buildContainerProgram();
 const modules = [...(await buildConsole()), ...(await buildPrograms()), ...(await buildPackage())];
 writeFileSync(join(distDir, "licences.txt"), collectLicenses(modules));
 // Scanners cannot recognize packages inside a bundle. The npm package and the image both contain dist/bin.

@@ -1,9 +1,21 @@
+import {
+  bitnamiFeatures,
+  bitnamiFlags,
+  bitnamiSettings,
+  confluentSettings,
+  type SettingTable,
+} from "../../src/cli/container/settingTables.ts";
+
 /** A table of related variables in docs/reference/cli.md. All text is Markdown. */
 export interface VariableGroup {
   readonly title: string;
   readonly introduction: string;
   /** A row may describe several variables, separated by spaces. */
   readonly rows: readonly (readonly [names: string, defaultText: string, description: string])[];
+}
+
+function describeTable(table: SettingTable, suffix = ""): VariableGroup["rows"] {
+  return Object.entries(table).map(([name, key]) => [name, "none", `Sets \`${key}\`${suffix}.`]);
 }
 
 /** Every variable that the program or its scripts read. test/docs/environment.test.ts checks the list. */
@@ -42,7 +54,8 @@ export const variableGroups: readonly VariableGroup[] = [
       [
         "KAFKA_OPTS",
         "none",
-        "JVM options, read only if the configuration file is named `zookeeper.properties`.",
+        "JVM options, read if the configuration file is named `zookeeper.properties`, and in a container " +
+          "that is configured for Confluent's image.",
       ],
       [
         "NODE_EXTRA_CA_CERTS SSL_CERT_FILE",
@@ -187,11 +200,8 @@ export const variableGroups: readonly VariableGroup[] = [
   {
     title: "Container image",
     introduction:
-      "The image's entry point reads these variables. It writes `zoo.cfg` and `myid` only if they do " +
-      "not exist, " +
-      "so the variables do not change a mounted file. Outside the image, they configure nothing, and " +
-      "the server " +
-      "warns about those that differ from its settings.",
+      "The image's entry point reads these variables of the official image. Outside the image, they configure " +
+      "nothing, and the server warns about those that differ from its settings. See [Containers](../containers.md).",
     rows: [
       ["ZOO_CONF_DIR", "`/conf`", "Directory in which the entry point writes `zoo.cfg`."],
       ["ZOO_DATA_DIR", "`/data`", "Sets `dataDir`."],
@@ -200,8 +210,10 @@ export const variableGroups: readonly VariableGroup[] = [
       [
         "ZOO_SERVERS",
         "`server.1=localhost:2888:3888;2181`",
-        "The `server.N` lines, separated by spaces. With automatic scaling, this is the initial member list.",
+        "The `server.N` lines, separated by spaces, or a list in Bitnami's format. With automatic scaling, this " +
+          "is the initial member list.",
       ],
+      ["ZOO_PORT", "`2181`", "Sets `clientPort`, unless the server's `server.N` line has a client port."],
       ["ZOO_TICK_TIME", "`2000`", "Sets `tickTime`."],
       ["ZOO_INIT_LIMIT", "`5`", "Sets `initLimit`."],
       ["ZOO_SYNC_LIMIT", "`2`", "Sets `syncLimit`."],
@@ -210,7 +222,11 @@ export const variableGroups: readonly VariableGroup[] = [
       ["ZOO_MAX_CLIENT_CNXNS", "`60`", "Sets `maxClientCnxns`."],
       ["ZOO_STANDALONE_ENABLED", "`true`, or `false` with automatic scaling", "Sets `standaloneEnabled`."],
       ["ZOO_ADMINSERVER_ENABLED", "`true`", "Sets `admin.enableServer`."],
-      ["ZOO_4LW_COMMANDS_WHITELIST", "none", "Sets `4lw.commands.whitelist`."],
+      [
+        "ZOO_4LW_COMMANDS_WHITELIST",
+        "see [Health checks](../containers.md#health-checks-and-commands)",
+        "Sets `4lw.commands.whitelist`.",
+      ],
       ["ZOO_CFG_EXTRA", "none", "Additional lines for `zoo.cfg`, separated by spaces."],
       [
         "ZOO_SUPER_PASSWORD",
@@ -223,6 +239,60 @@ export const variableGroups: readonly VariableGroup[] = [
         "none",
         "A file that contains that password. Takes precedence over `ZOO_SUPER_PASSWORD`.",
       ],
+    ],
+  },
+  {
+    title: "Variables of Confluent's image",
+    introduction:
+      "The entry point reads these variables if a client port, the server ID or the member list is among them.",
+    rows: [
+      ["ZOOKEEPER_SERVER_ID", "`1`", "The server ID. Required in an ensemble."],
+      ["ZOOKEEPER_SERVERS", "none", "The members in ID order, such as `zoo1:2888:3888;zoo2:2888:3888`."],
+      [
+        "ZOOKEEPER_GROUPS ZOOKEEPER_WEIGHTS",
+        "none",
+        "The `group.N` and `weight.N` values, separated by semicolons.",
+      ],
+      [
+        "KAFKA_JVM_PERFORMANCE_OPTS KAFKA_JMX_OPTS EXTRA_ARGS",
+        "none",
+        "JVM options, like `KAFKA_OPTS` and `KAFKA_HEAP_OPTS`.",
+      ],
+      ["ZOOKEEPER_LOG4J_ROOT_LOGLEVEL", "`INFO`", "Log level. `LOG_LEVEL` takes precedence."],
+      ["ZOOKEEPER_SASL_ENABLED", "`true`", "If `false`, `cub zk-ready` ignores `KAFKA_OPTS`."],
+      ...describeTable(confluentSettings),
+    ],
+  },
+  {
+    title: "Variables of Bitnami's image",
+    introduction:
+      "Add `_FILE` to a name to read the value from a file. A variable such as `ZOO_CFG_admin_idleTimeout` " +
+      "sets any other setting, with underscores for dots. Commas, semicolons or spaces separate list entries.",
+    rows: [
+      ["ZOO_SERVER_ID", "`1`", "The server ID."],
+      ["ZOO_LOG_LEVEL", "`INFO`", "Log level. `LOG_LEVEL` takes precedence."],
+      ["ALLOW_ANONYMOUS_LOGIN", "`yes`", "If `no`, the server does not start without `ZOO_ENABLE_AUTH`."],
+      ["ZOO_ENABLE_AUTH", "`no`", "Requires clients to authenticate with SASL, if there are users."],
+      ["ZOO_SERVER_USERS ZOO_SERVER_PASSWORDS", "none", "The users that clients can authenticate as."],
+      ["ZOO_CLIENT_USER ZOO_CLIENT_PASSWORD", "none", "Credentials for `zkCli.sh` in the container."],
+      ["ZOO_ENABLE_QUORUM_AUTH", "`no`", "Requires members to authenticate with SASL."],
+      [
+        "ZOO_QUORUM_SERVER_USERS ZOO_QUORUM_SERVER_PASSWORDS",
+        "none",
+        "The users that members can authenticate as.",
+      ],
+      ["ZOO_QUORUM_LEARNER_USER ZOO_QUORUM_LEARNER_PASSWORD", "none", "This member's credentials."],
+      ...describeTable({ ...bitnamiSettings, ...bitnamiFlags }),
+      ...bitnamiFeatures.flatMap(({ flag, implied, settings }): VariableGroup["rows"] => [
+        [
+          flag,
+          "`no`",
+          `Sets ${Object.entries(implied)
+            .map(([key, value]) => `\`${key}=${value}\``)
+            .join(" and ")}.`,
+        ],
+        ...describeTable(settings, ` if \`${flag}\` is \`yes\``),
+      ]),
     ],
   },
   {
@@ -299,6 +369,13 @@ export const variableGroups: readonly VariableGroup[] = [
         "none",
         "The image's `-D` options, which the scripts restore if `java.env` overwrites `SERVER_JVMFLAGS`.",
       ],
+      ["ZABRA_IMAGE_DEFAULTS", "none", "The image's `-D` options that any other source overrides."],
+      [
+        "ZABRA_IMAGE_OPTION_VARIABLES",
+        "none",
+        "Names of more variables from which the server reads JVM options.",
+      ],
+      ["ZABRA_IMAGE_HANDLED", "none", "Names of the variables that the entry point has applied or reported."],
       [
         "ZABRA_ENV_FILES",
         "none",

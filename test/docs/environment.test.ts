@@ -45,6 +45,10 @@ function findProgramVariables(code: string): string[] {
     ),
     // const JVM_VARIABLES = ["NAME"], and [...JVM_VARIABLES, "NAME"]
     /(?:_VARIABLES|EnvVars) = \[([^\]]*)\]/g,
+    // The image's entry point: variables.get("NAME"), and the table rows NAME: "setting" and flag: "NAME"
+    /\bvariables\.\w+\("(\w+)"\)/g,
+    /^ +(ZOO\w+): "/gm,
+    /\b(?:flag|variable): "(ZOO\w+)"/g,
     /\[\.\.\.\w+_VARIABLES, ("[^\]]*)\]/g,
   ];
   return patterns.flatMap((pattern) =>

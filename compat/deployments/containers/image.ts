@@ -79,4 +79,16 @@ await check("editing /conf/logback.xml enables a log file in /logs", async () =>
   assert.equal(await podman("inspect", "--format={{.State.ExitCode}}", "alone"), "0\n");
 });
 
+await check(
+  "a service for Confluent's image serves its port, uses its volume and passes its health checks",
+  async () => {
+    const options = ["--env=ZOOKEEPER_CLIENT_PORT=32181", "--volume=confluent:/var/lib/zookeeper/data"];
+    await podman("run", "--detach", "--name=confluent", "--network=zoo", ...options, imageName);
+    const script = `cub zk-ready localhost:32181 60
+    curl -fsS localhost:8080/commands/ruok
+    ls /var/lib/zookeeper/data/version-2/log.*`;
+    await podman("exec", "confluent", "sh", "-ec", script);
+  },
+);
+
 finishAndExit(tempDir);

@@ -44,11 +44,13 @@ const CLIENT_VARIABLES = new Set(["CLIENT_JVMFLAGS", "ZK_CLIENT_HEAP", "NODE_OPT
 /**
  * Returns all sources of -D options, from lowest to highest precedence:
  *
+ * - the container image's defaults
  * - variables read by every JVM
  * - the variables that the start scripts convert to -Xmx
  * - the files that zkServer.sh sources (if it has already sourced them, their variables are in the
  *   environment)
  * - the zkServer.sh variables
+ * - the variables of Kafka's start script, if the image's entry point selected them
  * - the command-line arguments
  *
  * Warns about options in variables that no script passes to the server, and suggests where to put them.
@@ -57,7 +59,9 @@ export function collectOptionSources(
   { file, env = {}, defines = [] }: ConfigInput,
   notices: ConfigNotices,
 ): JvmOptionSource[] {
-  const sharedSources = getSharedVariables(file).map((name) => {
+  const imageVariables = env["ZABRA_IMAGE_OPTION_VARIABLES"]?.match(/\S+/g)?.slice() ?? [];
+  const sharedVariables = getSharedVariables(file).filter((name) => !imageVariables.includes(name));
+  const sharedSources = sharedVariables.map((name) => {
     const { args } = createOptionSource(name, env[name]);
     // Drop memory options meant for other programs, as ZooKeeper's scripts would override them with their own
     // -Xmx.
@@ -66,13 +70,14 @@ export function collectOptionSources(
     return { origin: name, args: retainedArgs, isShared: true };
   });
   const sources = [
+    createOptionSource("the image's defaults", env["ZABRA_IMAGE_DEFAULTS"]),
     ...sharedSources,
     ...HEAP_VARIABLES.flatMap((name) => getHeapSources(env[name], name)),
     ...(file === undefined || env["ZABRA_ENV_FILES"] !== undefined
       ? []
       : SHELL_FILES.flatMap((name) => readShellFileSources(join(dirname(file), name), env, notices))),
     ...getAutocreateSources(env["ZOO_DATADIR_AUTOCREATE_DISABLE"], "ZOO_DATADIR_AUTOCREATE_DISABLE"),
-    ...SERVER_VARIABLES.map((name) => createOptionSource(name, env[name])),
+    ...[...SERVER_VARIABLES, ...imageVariables].map((name) => createOptionSource(name, env[name])),
     { origin: "the arguments", args: defines },
   ].map((source: JvmOptionSource) => expandSourceArgumentFiles(source, notices));
   warnAboutIgnoredVariables(env, sources, notices);
@@ -466,7 +471,9 @@ const LINES_BY_FLAG: ReadonlyMap<string, readonly string[]> = new Map([
 export function warnAboutImageVariables(settings: Settings, env: Environment, sid: bigint | null): void {
   const ignoredVariables: string[] = [];
   const suggestions: string[] = [];
+  const handledVariables = new Set(env["ZABRA_IMAGE_HANDLED"]?.split(" "));
   for (const [variable, value = ""] of Object.entries(env)) {
+    if (handledVariables.has(variable)) continue;
     if (!IMAGE_VARIABLE_PREFIX.test(variable) || value === "" || /^(tcp|udp|sctp):\/\//.test(value)) continue;
     const name = normalizeName(variable.replace(IMAGE_VARIABLE_PREFIX, ""));
     if (sid !== null && (name === "myid" || name === "serverid") && value.trim() !== String(sid))

@@ -333,7 +333,8 @@ function checkMemberCounts(settings: Settings, lines: readonly ServerLine[], ori
   }
   if (observerCount > 0)
     throw new ZabraError(`${origin}: observers require at least two voting server.N entries`);
-  if (voterCount === 1) {
+  // A line with a client address is not ignored. The official image configures a standalone server that way.
+  if (voterCount === 1 && lines[0].clientAddress === null) {
     settings.notices.warn(
       `${origin}: only one server is listed, so the list is ignored and the server runs in standalone mode`,
     );

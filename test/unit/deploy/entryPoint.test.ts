@@ -125,7 +125,7 @@ describe("the Docker image entrypoint", () => {
     }
     expect(runEntryPoint({ ZOO_SUPER_PASSWORD: "" })).not.to.contain("superDigest");
     writeFileSync(secretFile, "\n");
-    const expectedStderr = `ZOO_SUPER_PASSWORD_FILE: ${secretFile} is empty, so there is no user super; write a password\n`;
+    const expectedStderr = `warning: ZOO_SUPER_PASSWORD_FILE: ${secretFile} is empty, so there is no user super; write a password\n`;
     expect(runEntryPoint({ ZOO_SUPER_PASSWORD_FILE: secretFile }, ["env"], expectedStderr)).not.to.contain(
       "superDigest",
     );

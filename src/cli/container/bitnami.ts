@@ -1,0 +1,151 @@
+import { ZabraError } from "../../util/zabraError.ts";
+import type { ConfigDraft } from "./configDraft.ts";
+import { hasBitnamiMembers } from "./members.ts";
+import { bitnamiFeatures, bitnamiFlags, bitnamiSettings, officialSettings } from "./settingTables.ts";
+import { splitList, type Variables } from "./variables.ts";
+
+const AUTH_VARIABLES = [
+  "ALLOW_ANONYMOUS_LOGIN",
+  "ZOO_ENABLE_AUTH",
+  "ZOO_SERVER_USERS",
+  "ZOO_SERVER_PASSWORDS",
+  "ZOO_CLIENT_USER",
+  "ZOO_CLIENT_PASSWORD",
+  "ZOO_ENABLE_QUORUM_AUTH",
+  "ZOO_QUORUM_LEARNER_USER",
+  "ZOO_QUORUM_LEARNER_PASSWORD",
+  "ZOO_QUORUM_SERVER_USERS",
+  "ZOO_QUORUM_SERVER_PASSWORDS",
+];
+
+/** The variables that only Bitnami's image reads. */
+const exclusiveNames = [
+  ...AUTH_VARIABLES,
+  "ZOO_SERVER_ID",
+  ...Object.keys({ ...bitnamiSettings, ...bitnamiFlags }),
+  ...bitnamiFeatures.flatMap(({ flag, settings }) => [flag, ...Object.keys(settings)]),
+];
+
+/** Reads the files that `<variable>_FILE` variables name. */
+export function loadBitnamiFiles(variables: Variables): void {
+  const sharedNames = ["ZOO_SERVERS", "ZOO_DATA_LOG_DIR", "ZOO_LOG_LEVEL", "ZOO_HEAP_SIZE", "JVMFLAGS"];
+  for (const name of [...exclusiveNames, ...Object.keys(officialSettings), ...sharedNames])
+    variables.loadFile(name);
+}
+
+export function hasBitnamiVariables(variables: Variables): boolean {
+  return (
+    hasBitnamiMembers(variables) ||
+    variables.names.some((name) => exclusiveNames.includes(name) || /^ZOO_CFG_.*[a-z]/.test(name))
+  );
+}
+
+/** Adds the settings of Bitnami's variables. Returns the JAAS file's text, which is empty without SASL. */
+export function applyBitnamiVariables(variables: Variables, draft: ConfigDraft): string {
+  draft.applyTable(bitnamiSettings);
+  for (const [variable, key] of Object.entries(bitnamiFlags)) {
+    const isEnabled = variables.getFlag(variable);
+    if (isEnabled !== undefined) draft.set(key, String(isEnabled), variable);
+  }
+  for (const { flag, implied, settings } of bitnamiFeatures)
+    if (variables.getFlag(flag) === true) {
+      draft.applyTable(settings);
+      draft.addDefaults(implied, flag);
+    } else warnAboutDisabledFeature(variables, flag, Object.keys(settings));
+  const jaasText = applyClientAuth(variables, draft) + applyQuorumAuth(variables, draft);
+  // FIPS mode forbids DIGEST-MD5.
+  if (jaasText !== "") draft.addDefaults({ "fips-mode": "false" });
+  for (const name of variables.names)
+    if (name.startsWith("ZOO_CFG_") && name !== "ZOO_CFG_EXTRA")
+      draft.set(name.slice("ZOO_CFG_".length).replaceAll("_", "."), variables.get(name) ?? "", name);
+  return jaasText;
+}
+
+function warnAboutDisabledFeature(variables: Variables, flag: string, names: readonly string[]): void {
+  const presentNames = names.filter((name) => variables.get(name) !== undefined);
+  if (presentNames.length > 0)
+    variables.warnings.push(`ignoring ${presentNames.join(", ")}, because ${flag} is not set to yes`);
+}
+
+function applyClientAuth(variables: Variables, draft: ConfigDraft): string {
+  const flag = "ZOO_ENABLE_AUTH";
+  const allowsAnonymous = variables.getFlag("ALLOW_ANONYMOUS_LOGIN");
+  const isEnabled = variables.getFlag(flag) === true;
+  const users = isEnabled ? readUsers(variables, "ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS") : [];
+  if (users.length === 0) {
+    if (!isEnabled && allowsAnonymous === false)
+      throw new ZabraError(
+        "ALLOW_ANONYMOUS_LOGIN forbids anonymous clients, but authentication is not enabled",
+        "set ZOO_ENABLE_AUTH=yes, ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, or set ALLOW_ANONYMOUS_LOGIN=yes",
+      );
+    if (isEnabled)
+      variables.warnings.push(
+        `${flag} has no effect without ZOO_SERVER_USERS: as in Bitnami's image, anonymous clients have full access`,
+      );
+    else
+      warnAboutDisabledFeature(
+        variables,
+        flag,
+        AUTH_VARIABLES.filter((name) => /^ZOO_(SERVER|CLIENT)_/.test(name)),
+      );
+    return "";
+  }
+  // DIFFERS: Bitnami's image restricts the root znode's ACL through a temporary server on the first start.
+  // Requiring SASL also keeps anonymous clients out, and leaves no interval in which the tree is open.
+  draft.addDefaults(
+    {
+      "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+      sessionRequireClientSASLAuth: "true",
+    },
+    flag,
+  );
+  return (
+    formatJaasSection("Server", users) +
+    formatJaasSection("Client", readCredentials(variables, "ZOO_CLIENT_USER", "ZOO_CLIENT_PASSWORD"))
+  );
+}
+
+function applyQuorumAuth(variables: Variables, draft: ConfigDraft): string {
+  const flag = "ZOO_ENABLE_QUORUM_AUTH";
+  const names = AUTH_VARIABLES.filter((name) => name.startsWith("ZOO_QUORUM_"));
+  if (variables.getFlag(flag) !== true) {
+    warnAboutDisabledFeature(variables, flag, names);
+    return "";
+  }
+  const missingNames = names.filter((name) => variables.peek(name) === undefined);
+  if (missingNames.length > 0)
+    throw new ZabraError(`${flag} requires ${missingNames.join(", ")}`, "set the missing variables");
+  for (const key of ["enableSasl", "learnerRequireSasl", "serverRequireSasl"])
+    draft.set(`quorum.auth.${key}`, "true", flag);
+  const users = readUsers(variables, "ZOO_QUORUM_SERVER_USERS", "ZOO_QUORUM_SERVER_PASSWORDS");
+  const credentials = readCredentials(variables, "ZOO_QUORUM_LEARNER_USER", "ZOO_QUORUM_LEARNER_PASSWORD");
+  return formatJaasSection("QuorumServer", users) + formatJaasSection("QuorumLearner", credentials);
+}
+
+type JaasOption = readonly [name: string, value: string];
+
+function readUsers(variables: Variables, usersName: string, passwordsName: string): JaasOption[] {
+  const [users, passwords] = [usersName, passwordsName].map((name) => splitList(variables.get(name)));
+  if (users.length !== passwords.length)
+    throw new ZabraError(
+      `${usersName} and ${passwordsName} have different lengths (${users.length} and ${passwords.length})`,
+      "list one password per user; commas, semicolons and spaces separate the entries",
+    );
+  return users.map((user, index) => [`user_${user}`, passwords[index]]);
+}
+
+function readCredentials(variables: Variables, userName: string, passwordName: string): JaasOption[] {
+  const [user, password = ""] = [userName, passwordName].map((name) => variables.get(name));
+  if (user === undefined) return [];
+  return [
+    ["username", user],
+    ["password", password],
+  ];
+}
+
+function formatJaasSection(section: string, options: readonly JaasOption[]): string {
+  if (options.length === 0) return "";
+  const quote = (text: string): string => `"${text.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`;
+  const lines = options.map(([name, value]) => `\n  ${quote(name)}=${quote(value)}`).join("");
+  return `${section} {\n  org.apache.zookeeper.server.auth.DigestLoginModule required${lines};\n};\n`;
+}

@@ -1,0 +1,153 @@
+import { readdirSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { ZabraError } from "../../util/zabraError.ts";
+import type { ImageName } from "./settingTables.ts";
+
+/** The container's file system. */
+export interface ContainerFiles {
+  /** The directory in which the other images' paths are resolved: `/`, except in tests. */
+  readonly root: string;
+  readonly mountPoints: readonly string[];
+}
+
+export interface DataLocation {
+  /** The image that stores its data there. */
+  readonly image: ImageName;
+  readonly dataDir: string;
+  readonly dataLogDir: string;
+}
+
+/** Where an image stores its data. */
+interface ImagePaths {
+  readonly image: ImageName;
+  /** The highest directory at which users mount a volume for the data. */
+  readonly baseDir: string;
+  readonly dataDir: string;
+  readonly dataLogDir?: string;
+}
+
+const imagePaths: readonly ImagePaths[] = [
+  {
+    image: "Confluent",
+    baseDir: "var/lib/zookeeper",
+    dataDir: "var/lib/zookeeper/data",
+    dataLogDir: "var/lib/zookeeper/log",
+  },
+  { image: "Bitnami", baseDir: "bitnami", dataDir: "bitnami/zookeeper/data" },
+  // The first tags of wurstmeister's image kept the directory from ZooKeeper's sample configuration.
+  { image: "wurstmeister", baseDir: "tmp/zookeeper", dataDir: "tmp/zookeeper" },
+];
+
+function listDir(dir: string): string[] {
+  try {
+    return readdirSync(dir);
+  } catch {
+    return [];
+  }
+}
+
+/** Returns the installation directories of wurstmeister's image, whose names depend on the tag. */
+export function listWurstmeisterDirs({ root }: ContainerFiles): string[] {
+  return listDir(join(root, "opt"))
+    .filter((name) => /^zookeeper(-[\d.]+)?$/.test(name))
+    .map((name) => `opt/${name}`);
+}
+
+function listImagePaths(files: ContainerFiles): ImagePaths[] {
+  return [
+    ...imagePaths,
+    ...listWurstmeisterDirs(files).map((baseDir): ImagePaths => ({
+      image: "wurstmeister",
+      baseDir,
+      dataDir: `${baseDir}/data`,
+    })),
+  ];
+}
+
+/** Returns the image that uses a data directory by default, or null. */
+export function findImageOfDataDir(files: ContainerFiles, dir: string): ImageName | null {
+  return (
+    listImagePaths(files).find(({ dataDir }) => join(files.root, dataDir) === resolve(dir))?.image ?? null
+  );
+}
+
+const listDataFiles = (dir: string): string[] => listDir(join(dir, "version-2"));
+const listLogZxids = (dir: string): bigint[] =>
+  listDataFiles(dir).flatMap((name) => parseLogName(name) ?? []);
+export const hasLogs = (dir: string): boolean => listLogZxids(dir).length > 0;
+export const hasSnapshots = (dir: string): boolean =>
+  listDataFiles(dir).some((name) => parseSnapshotName(name) !== null);
+const hasEpoch = (dir: string): boolean => listDataFiles(dir).includes("currentEpoch");
+export const hasData = (dir: string): boolean => hasSnapshots(dir) || hasLogs(dir) || hasEpoch(dir);
+
+/**
+ * Returns true if the logs contain the entire history, but there is no snapshot. ZooKeeper 3.4 leaves its
+ * data in this state until it takes its first snapshot.
+ */
+export function hasOnlyCompleteLogs({ dataDir, dataLogDir }: DataLocation): boolean {
+  const firstZxid = hasEpoch(dataDir) ? 0x1_0000_0001n : 1n;
+  return !hasSnapshots(dataDir) && listLogZxids(dataLogDir).includes(firstZxid);
+}
+
+/**
+ * Returns the locations of other images that are mounted, or that contain data and belong to one of `images`.
+ * The locations of `images` come first.
+ *
+ * @param official The location from ZOO_DATA_DIR and ZOO_DATA_LOG_DIR.
+ */
+export function findOtherLocations(
+  files: ContainerFiles,
+  images: readonly ImageName[],
+  official: DataLocation,
+): DataLocation[] {
+  const isWithin = (path: string, dir: string): boolean => `${path}/`.startsWith(`${dir}/`);
+  const locations = listImagePaths(files).flatMap((paths): DataLocation[] => {
+    const { image } = paths;
+    const mountPoints = files.mountPoints.filter((path) => isWithin(path, join(files.root, paths.baseDir)));
+    const usedDirs = [paths.dataDir, paths.dataLogDir ?? paths.dataDir]
+      .map((dir) => join(files.root, dir))
+      .filter(
+        (dir) =>
+          mountPoints.some((path) => isWithin(dir, path) || isWithin(path, dir)) ||
+          (images.includes(image) && hasData(dir)),
+      );
+    if (usedDirs.length === 0) return [];
+    // If only one of two directories is a volume, it stores both the snapshots and the logs.
+    const [dataDir, imageLogDir = dataDir] = usedDirs;
+    // Bitnami also reads ZOO_DATA_LOG_DIR, which Zabra's image always sets.
+    const usesLogVariable =
+      image === "Bitnami" &&
+      (official.dataLogDir !== join(files.root, "datalog") || hasLogs(official.dataLogDir));
+    const logDir = usesLogVariable ? official.dataLogDir : imageLogDir;
+    const hasLogsInDataDir = hasLogs(dataDir) && (usesLogVariable || !hasLogs(logDir));
+    return [{ image, dataDir, dataLogDir: hasLogsInDataDir ? dataDir : logDir }];
+  });
+  const getRank = ({ image }: DataLocation): number => Number(!images.includes(image));
+  return locations.toSorted((a, b) => getRank(a) - getRank(b));
+}
+
+/**
+ * Returns the candidate that contains data, or the first candidate if all are empty. Throws if several
+ * contain data.
+ */
+export function selectLocation(candidates: readonly DataLocation[], warnings: string[]): DataLocation {
+  // The variables or a zoo.cfg can use another image's data directory for the logs.
+  const isLogDir = (dir: string): boolean =>
+    candidates.some(({ dataDir, dataLogDir }) => dataDir !== dir && dataLogDir === dir && hasData(dataDir));
+  const withData = candidates.filter(({ dataDir }) => hasData(dataDir) && !isLogDir(dataDir));
+  const dirsWithData = [...new Set(withData.map(({ dataDir }) => resolve(dataDir)))];
+  if (dirsWithData.length > 1)
+    throw new ZabraError(
+      `found ZooKeeper data in ${dirsWithData.join(" and in ")}, and cannot tell which data to serve`,
+      "remove the volumes with the obsolete data from this container, or rename their version-2 directories. " +
+        "To detach anonymous volumes, run docker compose up --renew-anon-volumes",
+    );
+  // Candidates can share a data directory and differ in the log directory.
+  const finalists = withData.length > 0 ? withData : candidates;
+  const location = finalists.find(({ dataLogDir }) => hasLogs(dataLogDir)) ?? finalists[0];
+  for (const { image, dataDir } of candidates)
+    if (image !== "official" && !hasData(dataDir) && resolve(dataDir) !== resolve(location.dataDir))
+      warnings.push(`${dataDir} is empty and remains unused, because the server uses ${location.dataDir}`);
+  return location;
+}

@@ -1,0 +1,308 @@
+import { statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { quoteShellArg } from "../../node/shellQuote.ts";
+import type { Environment } from "../../server/config/settingsStore.ts";
+import { ZabraError } from "../../util/zabraError.ts";
+import { hasBitnamiVariables, loadBitnamiFiles } from "./bitnami.ts";
+import { markRegenerable } from "./configDraft.ts";
+import {
+  canOverwrite,
+  findConfigFile,
+  getConfiguredLocation,
+  readOptionalFile,
+  type ConfigFile,
+} from "./configFile.ts";
+import {
+  findImageOfDataDir,
+  findOtherLocations,
+  hasData,
+  hasLogs,
+  hasOnlyCompleteLogs,
+  hasSnapshots,
+  selectLocation,
+  type ContainerFiles,
+  type DataLocation,
+} from "./dataLocation.ts";
+import {
+  getMemberIds,
+  hasConfluentMembers,
+  readMemberList,
+  readRequestedId,
+  type MemberList,
+} from "./members.ts";
+import { applyScaling } from "./scaling.ts";
+import { buildImageFlags, getWhitelistOption, readLogLevel, selectOptionVariables } from "./serverOptions.ts";
+import { defaultsByImage, officialSettings, type ImageName } from "./settingTables.ts";
+import { reportUnknownVariables } from "./unknownVariables.ts";
+import { Variables } from "./variables.ts";
+import {
+  collectValues,
+  completeClientPort,
+  formatCopiedFile,
+  formatGeneratedFile,
+  reportOverriddenVariables,
+  translateVariables,
+  type Translation,
+} from "./zooCfg.ts";
+
+export interface PlannedFile {
+  readonly path: string;
+  readonly contents: Buffer;
+  readonly isSecret?: boolean;
+}
+
+/** Everything that must happen before a container's command runs. */
+export interface StartPlan {
+  /** The directories that the server writes to. */
+  readonly dirs: readonly string[];
+  readonly files: readonly PlannedFile[];
+  /** The user that runs the server if the container starts as root. */
+  readonly user: { readonly uid: number; readonly gid: number };
+  /** The variables to export. An undefined value unsets the variable. */
+  readonly exports: Environment;
+  readonly warnings: readonly string[];
+}
+
+/** The facts about a container that the steps of the plan share. */
+interface Container {
+  readonly variables: Variables;
+  /** The images other than the official one whose variables the container uses. */
+  readonly images: readonly ImageName[];
+  /** The image whose defaults apply. */
+  readonly image: ImageName;
+  readonly confDir: string;
+  readonly configFile: ConfigFile | null;
+  readonly list: MemberList | null;
+  readonly location: DataLocation;
+  /** The value of ZABRA_MEMBER_ADDRESS, which only Zabra's own deployment files set. */
+  readonly addressTemplate: string | undefined;
+}
+
+const bitnamiUser = { uid: 1001, gid: 0 };
+
+/** Decides how to start a container, without changing any file. Throws ZabraError if it must not start. */
+export function planStart(env: Environment, containerFiles: ContainerFiles): StartPlan {
+  const container = inspectContainer(new Variables(env), containerFiles);
+  const { variables, images, list, location, configFile } = container;
+  const translation = translateVariables(variables, images, list);
+  const { id, files: idFiles } = planServerId(container, translation);
+  const files = [...idFiles, ...planConfigFiles(container, translation, id)];
+  const logDir = variables.get("ZOO_LOG_DIR") ?? join(containerFiles.root, "logs");
+  const flags = buildImageFlags(variables);
+  const jaasFile = files.find(({ isSecret }) => isSecret === true);
+  if (jaasFile !== undefined) flags.push(formatJaasOption(jaasFile.path));
+  const optionVariables = selectOptionVariables(variables, images);
+  const logLevel = readLogLevel(variables);
+  reportUnknownVariables(variables, images);
+  // If the user supplied zoo.cfg, the server compares the official image's variables with its settings.
+  const isLeftToServer = (name: string): boolean =>
+    configFile !== null && (Object.hasOwn(officialSettings, name) || /^ZOO_(SERVERS|CFG_EXTRA)$/.test(name));
+  const exports = {
+    // zkServer.sh restores these flags if java.env overwrites SERVER_JVMFLAGS.
+    ZABRA_IMAGE_FLAGS: flags.join(" "),
+    SERVER_JVMFLAGS: `${flags.join(" ")} ${variables.peek("SERVER_JVMFLAGS") ?? ""}`,
+    ZABRA_IMAGE_DEFAULTS: buildDefaultOptions(container, translation, optionVariables).join(" "),
+    ZABRA_IMAGE_OPTION_VARIABLES: optionVariables.join(" "),
+    ZABRA_IMAGE_HANDLED: variables.handledNames
+      .filter((name) => !isLeftToServer(name) && !name.startsWith("ZOO_SUPER_"))
+      .join(" "),
+    LOG_LEVEL: logLevel,
+    // These two can come from a file.
+    JVMFLAGS: variables.peek("JVMFLAGS"),
+    ZOO_HEAP_SIZE: variables.peek("ZOO_HEAP_SIZE"),
+    // The server receives only the digest of the superuser's password.
+    ZOO_SUPER_PASSWORD: undefined,
+    ZOO_SUPER_PASSWORD_FILE: undefined,
+  };
+  const dirs = [...new Set([location.dataDir, location.dataLogDir, logDir])];
+  return { dirs, files, user: selectUser(container, containerFiles), exports, warnings: variables.warnings };
+}
+
+function detectImages(variables: Variables): ImageName[] {
+  loadBitnamiFiles(variables);
+  // Confluent's image does not start without one of its two ports.
+  const isConfluent =
+    hasConfluentMembers(variables) ||
+    variables.names.some((name) => /^ZOOKEEPER_((SECURE_)?CLIENT_PORT|SERVER_ID)$/.test(name));
+  return [
+    ...(hasBitnamiVariables(variables) ? (["Bitnami"] as const) : []),
+    ...(isConfluent ? (["Confluent"] as const) : []),
+  ];
+}
+
+function inspectContainer(variables: Variables, files: ContainerFiles): Container {
+  const addressTemplate = variables.get("ZABRA_MEMBER_ADDRESS");
+  const images = addressTemplate === undefined ? detectImages(variables) : [];
+  const confDir = variables.get("ZOO_CONF_DIR") ?? join(files.root, "conf");
+  const configFile = findConfigFile(files, confDir, variables.warnings);
+  const list = readMemberList(variables, images.includes("Confluent"));
+  const official: DataLocation = {
+    image: "official",
+    dataDir: variables.get("ZOO_DATA_DIR") ?? join(files.root, "data"),
+    dataLogDir: variables.get("ZOO_DATA_LOG_DIR") ?? join(files.root, "datalog"),
+  };
+  const others = addressTemplate === undefined ? findOtherLocations(files, images, official) : [];
+  const configured = configFile === null ? null : getConfiguredLocation(configFile);
+  let location = official;
+  if (configFile?.image !== "official") {
+    // An explicit ZOO_DATA_DIR takes precedence over empty volumes.
+    const isExplicit = official.dataDir !== join(files.root, "data") && images.length === 0;
+    const candidates = isExplicit ? [official, ...others] : [...others, official];
+    location = selectLocation(
+      configured === null ? candidates : [configured, ...candidates],
+      variables.warnings,
+    );
+    warnAboutMissingLogs(location, variables.warnings);
+  } else if (configured !== null) {
+    const image = findImageOfDataDir(files, configured.dataDir);
+    if (image !== null) location = { ...configured, image };
+    for (const { dataDir } of others)
+      if (dataDir !== configured.dataDir && hasData(dataDir))
+        variables.warnings.push(
+          `ignoring the data in ${dataDir}, because ${configFile.path} sets another dataDir`,
+        );
+  }
+  const image = list?.image ?? (location.image === "official" ? images.at(0) : location.image) ?? "official";
+  return { variables, images, image, confDir, configFile, list, location, addressTemplate };
+}
+
+function warnAboutMissingLogs({ image, dataDir, dataLogDir }: DataLocation, warnings: string[]): void {
+  if (image === "Confluent" && dataDir === dataLogDir && hasSnapshots(dataDir) && !hasLogs(dataDir))
+    warnings.push(
+      `${dataDir} contains no transaction logs, so any writes after its last snapshot are missing; if the ` +
+        "previous container had an anonymous volume at /var/lib/zookeeper/log, mount that volume",
+    );
+}
+
+/** Returns the server ID, and the myid file if it must be written. */
+function planServerId(
+  { variables, list, location, configFile, addressTemplate }: Container,
+  translation: Translation,
+): { readonly id: string; readonly files: readonly PlannedFile[] } {
+  const path = join(location.dataDir, "myid");
+  const storedId = readOptionalFile(path)?.trim();
+  const requested = readRequestedId(variables, list);
+  const keys = [...(configFile?.valueByKey ?? collectValues(translation)).keys()];
+  const isEnsemble = getMemberIds(keys).length > 1;
+  const write = (id: string): ReturnType<typeof planServerId> => ({
+    id,
+    files: [{ path, contents: Buffer.from(`${id}\n`) }],
+  });
+  if (requested === null && storedId === undefined && isEnsemble && list?.image === "Confluent")
+    throw new ZabraError(
+      "ZOOKEEPER_SERVERS requires ZOOKEEPER_SERVER_ID",
+      "set it to this server's position in the list, starting at 1",
+    );
+  // As in the official image, ZOO_MY_ID never replaces the file. The server warns if they differ.
+  if (requested === null || requested.variable === "ZOO_MY_ID" || addressTemplate !== undefined)
+    return storedId === undefined ? write(variables.peek("ZOO_MY_ID") ?? "1") : { id: storedId, files: [] };
+  variables.get(requested.variable);
+  if (storedId === requested.id) return { id: storedId, files: [] };
+  if (storedId === undefined || !hasData(location.dataDir)) return write(requested.id);
+  // An earlier release ran such containers as separate servers with ID 1. Merging them would discard data.
+  if (isEnsemble && configFile?.image !== "official")
+    throw new ZabraError(
+      `${requested.variable} is ${requested.id}, but ${location.dataDir} contains the data of server ${storedId}`,
+      "if the containers ran as separate servers, their data cannot be merged: back up the data, and keep it " +
+        `on only one member. To use this data as server ${requested.id}, delete ${path}`,
+    );
+  variables.warnings.push(`ignoring ${requested.variable}, because ${path} contains ${storedId}`);
+  return { id: storedId, files: [] };
+}
+
+function planConfigFiles(container: Container, translation: Translation, id: string): PlannedFile[] {
+  const { variables, images, image, confDir, configFile, list, location, addressTemplate } = container;
+  const path = join(confDir, "zoo.cfg");
+  if (configFile !== null) {
+    reportOverriddenVariables(translation, configFile, variables.warnings);
+    if (configFile.image === "official") return planJaasFiles(confDir, translation.jaasText);
+    return [
+      { path, contents: Buffer.from(markRegenerable(formatCopiedFile(configFile, location)), "latin1") },
+      ...["zookeeper-env.sh", "java.env"].flatMap((name) => {
+        const source = join(dirname(configFile.path), name);
+        return readOptionalFile(source) === null
+          ? []
+          : planScript(join(confDir, name), `. ${quoteShellArg(source)}`);
+      }),
+    ];
+  }
+  const { draft } = translation;
+  const markers =
+    addressTemplate === undefined
+      ? []
+      : applyScaling({ addressTemplate, list, id, dataDir: location.dataDir }, draft);
+  draft.addDefaults({
+    dataDir: location.dataDir,
+    dataLogDir: location.dataLogDir,
+    ...defaultsByImage[image],
+  });
+  const hasList = list !== null && (list.image === "official" || list.lines.length > 1);
+  completeClientPort(translation, { image, id, hasList }, variables.warnings);
+  const text = formatGeneratedFile(translation);
+  // The official image writes its file only once.
+  const contents =
+    image === "official" && images.length === 0
+      ? Buffer.from(text)
+      : Buffer.from(markRegenerable(Buffer.from(text).toString("latin1")), "latin1");
+  return [
+    ...markers.map((marker) => ({ path: marker, contents: Buffer.alloc(0) })),
+    { path, contents },
+    ...planJaasFiles(confDir, translation.jaasText),
+  ];
+}
+
+function formatJaasOption(path: string): string {
+  return `-Djava.security.auth.login.config=${path}`;
+}
+
+/** Also plans a script through which zkCli.sh and zkServer.sh find the JAAS file under `docker exec`. */
+function planJaasFiles(confDir: string, jaasText: string): PlannedFile[] {
+  if (jaasText === "") return [];
+  const path = join(confDir, "zoo_jaas.conf");
+  return [
+    { path, contents: Buffer.from(jaasText), isSecret: true },
+    ...planScript(join(confDir, "zookeeper-env.sh"), `JVMFLAGS="${formatJaasOption(path)} \${JVMFLAGS:-}"`),
+  ];
+}
+
+function planScript(path: string, command: string): PlannedFile[] {
+  return canOverwrite(path) ? [{ path, contents: Buffer.from(markRegenerable(`${command}\n`)) }] : [];
+}
+
+/** Returns the options that apply unless the user sets the same property anywhere else. */
+function buildDefaultOptions(
+  { variables, image, location, configFile, addressTemplate }: Container,
+  translation: Translation,
+  optionVariables: readonly string[],
+): string[] {
+  if (addressTemplate !== undefined) return [];
+  const userFlags = ["SERVER_JVMFLAGS", "JVMFLAGS", ...optionVariables]
+    .map((name) => variables.peek(name) ?? "")
+    .join(" ")
+    // A start script can run the entry point a second time.
+    .replace(variables.peek("ZABRA_IMAGE_FLAGS") ?? "", "");
+  const options = [
+    getWhitelistOption(configFile?.valueByKey ?? collectValues(translation), userFlags, image),
+  ];
+  if (hasOnlyCompleteLogs(location)) {
+    variables.warnings.push(
+      `${location.dataDir} contains no snapshot, as is normal for ZooKeeper 3.4; replaying the logs from the ` +
+        "first transaction",
+    );
+    options.push("-Dzookeeper.snapshot.trust.empty=true");
+  }
+  return options;
+}
+
+/** Keeps Bitnami's user ID, so that its mounted secrets stay readable and a rollback can write the data. */
+function selectUser({ images, location }: Container, { root }: ContainerFiles): StartPlan["user"] {
+  // A derived image can give the user zookeeper other IDs.
+  const [, uid = 1000, gid = 1000] =
+    /^zookeeper:[^:]*:(\d+):(\d+)/m.exec(readOptionalFile(join(root, "etc/passwd")) ?? "") ?? [];
+  const zookeeperUser = { uid: Number(uid), gid: Number(gid) };
+  const dataOwner = statSync(join(location.dataDir, "version-2"), { throwIfNoEntry: false })?.uid;
+  const isBitnami =
+    location.image === "Bitnami" ||
+    (location.image === "official" && images.join() === "Bitnami" && dataOwner !== zookeeperUser.uid);
+  return isBitnami ? bitnamiUser : zookeeperUser;
+}

@@ -1,0 +1,127 @@
+import { escapePath } from "../../server/config/zooCfgParser.ts";
+import { ZabraError } from "../../util/zabraError.ts";
+import { applyBitnamiVariables } from "./bitnami.ts";
+import { ConfigDraft } from "./configDraft.ts";
+import type { ConfigFile } from "./configFile.ts";
+import type { DataLocation } from "./dataLocation.ts";
+import { applyQuorumGroups, type MemberList } from "./members.ts";
+import { confluentSettings, officialSettings, type ImageName } from "./settingTables.ts";
+import { isOff, splitWords, unquote, type Variables } from "./variables.ts";
+
+/** The result of translating the variables. */
+export interface Translation {
+  readonly draft: ConfigDraft;
+  /** Lines that are written after the draft, exactly as the user gave them. */
+  readonly literalLines: readonly string[];
+  readonly jaasText: string;
+}
+
+const defaultClientPort = "2181";
+
+/** Matches the keys that restrict who can connect or what a client can do. */
+export const securityKey =
+  /^(ssl|secureClientPort|authProvider|quorum\.auth|sessionRequire|enforce\.auth|sasl\.)/;
+
+/** Translates the variables that the user set. Adds no defaults. */
+export function translateVariables(
+  variables: Variables,
+  images: readonly ImageName[],
+  list: MemberList | null,
+): Translation {
+  const draft = new ConfigDraft(variables);
+  if (images.includes("Confluent")) {
+    draft.applyTable(confluentSettings);
+    applyQuorumGroups(variables, draft);
+  }
+  draft.applyTable(officialSettings);
+  const jaasText = images.includes("Bitnami") ? applyBitnamiVariables(variables, draft) : "";
+  const literalLines = splitWords(variables.get("ZOO_CFG_EXTRA"));
+  if (list?.image === "official") literalLines.unshift(...list.lines);
+  // In the other images, a single member runs in standalone mode.
+  else if (list !== null && list.lines.length > 1) {
+    const suffix = list.image === "Bitnami" ? `;${draft.get("clientPort") ?? defaultClientPort}` : "";
+    for (const [key, address] of list.lines.map((line) => line.split("=")))
+      draft.set(key, address + suffix, list.variable);
+  }
+  return { draft, literalLines, jaasText };
+}
+
+/** Returns the settings that the generated file will contain. */
+export function collectValues({ draft, literalLines }: Translation): Map<string, string> {
+  return new Map([
+    ...Array.from(draft.entryByKey, ([key, { value }]) => [key, value] as const),
+    ...literalLines.map((line) => [line.split("=")[0], line.slice(line.indexOf("=") + 1)] as const),
+  ]);
+}
+
+/** Ensures that the server has a client port, and that no generated setting contradicts its server.N line. */
+export function completeClientPort(
+  translation: Translation,
+  { image, id, hasList }: { readonly image: ImageName; readonly id: string; readonly hasList: boolean },
+  warnings: string[],
+): void {
+  const { draft } = translation;
+  const values = collectValues(translation);
+  const port = values.get("clientPort");
+  const isStandaloneDisabled = isOff(values.get("standaloneEnabled") ?? "");
+  if (!hasList && (isStandaloneDisabled || (image === "official" && port === undefined))) {
+    // ZOO_CFG_EXTRA can add more members to the official image's default member.
+    const hasMembers = [...values.keys()].some((key) => key.startsWith("server."));
+    draft.set(`server.${hasMembers ? 1 : id}`, `localhost:2888:3888;${port ?? defaultClientPort}`);
+  }
+  const linePort = /;(?:[^;]*:)?(\d+)/.exec(collectValues(translation).get(`server.${id}`) ?? "")?.[1];
+  if (linePort !== undefined) {
+    const entry = draft.entryByKey.get("clientPort");
+    if (entry === undefined || unquote(entry.value) === linePort) return;
+    warnings.push(`ignoring ${entry.variable}, because server.${id} specifies the client port ${linePort}`);
+    draft.entryByKey.delete("clientPort");
+    return;
+  }
+  // Bitnami's plaintext port stays open beside its TLS port. Elsewhere, a TLS port alone means TLS only.
+  if (image === "Bitnami" || !(values.has("secureClientPort") || values.has("dynamicConfigFile")))
+    draft.addDefaults({ clientPort: defaultClientPort });
+}
+
+export function formatGeneratedFile({ draft, literalLines }: Translation): string {
+  for (const line of literalLines) draft.entryByKey.delete(line.split("=")[0]);
+  return draft.format() + literalLines.map((line) => `${line}\n`).join("");
+}
+
+/** Returns a copy of another image's file that uses the directories of `location`. */
+export function formatCopiedFile({ text, valueByKey }: ConfigFile, location: DataLocation): string {
+  const lines = [`dataDir=${escapePath(location.dataDir)}`, `dataLogDir=${escapePath(location.dataLogDir)}`];
+  const hasPort = [...valueByKey].some(
+    ([key, value]) =>
+      /^(clientPort|secureClientPort|dynamicConfigFile)$/.test(key) ||
+      (key.startsWith("server.") && value.includes(";")),
+  );
+  if (!hasPort) lines.push(`clientPort=${defaultClientPort}`);
+  return `${lines.join("\n")}\n${text.replace(/^[ \t]*data(Log)?Dir[ \t=:]/gm, "# $&")}`;
+}
+
+/**
+ * Reports the variables that a supplied zoo.cfg overrides. The official image and Bitnami's image ignore
+ * their own variables in that case. Throws if the file lacks the security or members that the variables of
+ * another image request, because that image would not have read the file.
+ */
+export function reportOverriddenVariables(
+  { draft }: Translation,
+  file: ConfigFile,
+  warnings: string[],
+): void {
+  const ignoredNames = new Set<string>();
+  for (const [key, { value, variable }] of draft.entryByKey) {
+    if (variable === null || file.valueByKey.get(key) === unquote(value)) continue;
+    if (Object.hasOwn(officialSettings, variable)) continue;
+    const isMember = key.startsWith("server.");
+    const isMissing = !file.valueByKey.has(key) && !(isMember && file.valueByKey.has("dynamicConfigFile"));
+    if (file.image === "official" && isMissing && !isOff(value) && (isMember || securityKey.test(key)))
+      throw new ZabraError(
+        `${variable} requires ${key}, but ${file.path} already exists and lacks that setting`,
+        "add the setting to the file, remove the file so that it is generated, or remove the variable",
+      );
+    ignoredNames.add(variable);
+  }
+  if (ignoredNames.size > 0)
+    warnings.push(`ignoring ${[...ignoredNames].join(", ")}, because ${file.path} takes precedence`);
+}

@@ -1,0 +1,295 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { expect } from "chai";
+import {
+  bitnamiFeatures,
+  bitnamiFlags,
+  bitnamiSettings,
+  confluentSettings,
+  defaultsByImage,
+  officialSettings,
+} from "../../../../src/cli/container/settingTables.ts";
+import { planStart, type StartPlan } from "../../../../src/cli/container/startPlan.ts";
+import { parseJaas } from "../../../../src/core/auth/sasl/jaasParser.ts";
+import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
+import { isSettingName } from "../../../../src/server/config/settingsTable.ts";
+import { skipUnless } from "../../../harness/platform.ts";
+
+type Env = Readonly<Record<string, string>>;
+
+interface Started extends LoadedConfig {
+  readonly plan: StartPlan;
+  /** Returns the server's effective value of a setting, with paths as in the container. */
+  readonly getValue: (key: string) => string | undefined;
+}
+
+const confluent = { ZOOKEEPER_CLIENT_PORT: "2181" };
+const bitnami = { ALLOW_ANONYMOUS_LOGIN: "yes" };
+const confluentMember = { ...confluent, ZOOKEEPER_SERVER_ID: "2", ZOOKEEPER_SERVERS: "a:1:2;b:1:2;c:1:2" };
+const officialList = "server.1=a:1:2 server.2=b:1:2 server.3=c:1:2";
+
+describe("the container start plan", () => {
+  let root = "";
+  let mountPoints: string[] = [];
+
+  before(function () {
+    skipUnless(this, "linux");
+  });
+  beforeEach(() => {
+    root = mkdtempSync(join(tmpdir(), "zabra-container-"));
+    mountPoints = [];
+  });
+  afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+  function write(path: string, contents: string | Buffer = ""): string {
+    const fullPath = path.startsWith(root) ? path : join(root, path);
+    mkdirSync(dirname(fullPath), { recursive: true });
+    writeFileSync(fullPath, contents);
+    return fullPath;
+  }
+
+  function mount(...dirs: readonly string[]): void {
+    for (const dir of dirs) mkdirSync(join(root, dir), { recursive: true });
+    mountPoints.push(...dirs.map((dir) => join(root, dir)));
+  }
+
+  function writeData(dataDir: string, logDir = dataDir): void {
+    write(`${dataDir}/version-2/snapshot.0`);
+    write(`${logDir}/version-2/log.1`);
+  }
+
+  /** Carries out the plan, and loads the resulting configuration as the server does. */
+  function start(env: Env): Started {
+    const plan = planStart(env, { root, mountPoints });
+    for (const { path, contents } of plan.files) write(path, contents);
+    const loaded = loadConfig({ file: join(root, "conf/zoo.cfg"), env: { ...env, ...plan.exports } });
+    const getValue = (key: string): string | undefined =>
+      loaded.config.source.effective.get(key)?.value.replace(root, "");
+    return { ...loaded, plan, getValue };
+  }
+
+  function getDirs({ getValue }: Started): (string | undefined)[] {
+    return [getValue("dataDir"), getValue("dataLogDir")];
+  }
+
+  it("maps variables only to settings that the server knows", () => {
+    const tables = [officialSettings, confluentSettings, bitnamiSettings, bitnamiFlags];
+    const keys = [
+      ...[...tables, ...bitnamiFeatures.map(({ settings }) => settings)].flatMap((table) =>
+        Object.values(table),
+      ),
+      ...[...Object.values(defaultsByImage), ...bitnamiFeatures.map(({ implied }) => implied)].flatMap(
+        (values) => Object.keys(values),
+      ),
+    ];
+    expect(keys.filter((key) => !isSettingName(key))).to.deep.equal([]);
+  });
+
+  const cleanStarts: readonly (readonly [Env, Env])[] = [
+    [{}, { clientPort: "2181", tickTime: "2000" }],
+    [{ ZOO_MY_ID: "2" }, { clientPort: "2181" }],
+    [{ ZOO_CFG_EXTRA: "clientPort=2182" }, { clientPort: "2182" }],
+    [{ ZOO_PORT: "2182" }, { clientPort: "2182" }],
+    [{ ZOO_4LW_COMMANDS_WHITELIST: '"srvr, wchs"' }, { clientPort: "2181" }],
+    [{ ZOO_SERVERS: officialList }, { clientPort: "2181", "server.3": "c:1:2", initLimit: "5" }],
+    [{ ZOOKEEPER_CLIENT_PORT: "32181" }, { clientPort: "32181", tickTime: "3000" }],
+    [{ ...confluent, ZOOKEEPER_SERVER_ID: "3", ZOOKEEPER_SERVERS: "a:1:2" }, { clientPort: "2181" }],
+    [confluentMember, { "server.2": "b:1:2", initLimit: "10" }],
+    [{ ...confluent, KAFKA_OPTS: "-Dzookeeper.4lw.commands.whitelist=*" }, { "4lw.commands.whitelist": "*" }],
+    [{ JVMFLAGS: "-Dzookeeper.4lw.commands.whitelist=wchs" }, { "4lw.commands.whitelist": "wchs" }],
+    [{ ZOO_ADMINSERVER_ENABLED: "false" }, { "4lw.commands.whitelist": "srvr,ruok" }],
+    [
+      { ZOO_PORT_NUMBER: "2182", ZOO_ENABLE_ADMIN_SERVER: "no" },
+      { clientPort: "2182", "admin.enableServer": "false" },
+    ],
+    [
+      { ZOO_SERVERS: "0.0.0.0:1:2,b:1:2 c:1:2" },
+      { "server.1": "0.0.0.0:1:2;2181", "server.3": "c:1:2;2181" },
+    ],
+    [
+      { ZOO_SERVER_ID: "7", ZOO_SERVERS: "a:1:2::5,b:1:2::7,c:1:2::8,d:1:2:observer::9" },
+      { "server.7": "b:1:2;2181", "server.9": "d:1:2:observer;2181" },
+    ],
+    [{ ZOO_CFG_autopurge_purgeInterval: "6" }, { "autopurge.purgeInterval": "6" }],
+    [
+      {
+        ZOOKEEPER_PORT: "tcp://10.0.0.1:2181",
+        ZOOKEEPER_CLIENT_PORT: "tcp://10.0.0.1:2181",
+        ZOO_PORT: "tcp://10.0.0.1:2181",
+        ZOOKEEPER_TLS_PORT_2281_TCP_ADDR: "10.0.0.1",
+        ZOOKEEPER_SERVICE_PORT_TLS: "2281",
+      },
+      { clientPort: "2181", tickTime: "2000" },
+    ],
+  ];
+  for (const [env, expected] of cleanStarts)
+    it(`starts without warnings with ${JSON.stringify(env)}`, () => {
+      const { plan, warnings, getValue } = start(env);
+      for (const [key, value] of Object.entries(expected)) expect(getValue(key), key).to.equal(value);
+      expect([
+        ...plan.warnings,
+        ...warnings.filter((text) => !/quotes|Set up a firewall/.test(text)),
+      ]).to.deep.equal([]);
+    });
+
+  const warnedStarts: readonly (readonly [Env, RegExp])[] = [
+    [{ ...confluent, ZOOKEEPER_SASL_ENABLED: "true", ZOOKEEPER_TYPO: "1" }, /SASL_ENABLED, ZOOKEEPER_TYPO/],
+    [{ ...confluent, ZOOKEEPER_SSL_ENABLED: "false" }, /ignoring ZOOKEEPER_SSL_ENABLED/],
+    [
+      { ZOOKEEPER_SERVERS: "a:2181,b:2181", ZOOKEEPER_TLS: "true" },
+      /ignoring ZOOKEEPER_SERVERS, ZOOKEEPER_TLS/,
+    ],
+    [{ ZOO_SERVERS: "server.1=a:1:2;2181", ZOO_PORT: "2182" }, /ignoring ZOO_PORT, because server.1/],
+    [{ ZOO_ENABLE_AUTH: "yes" }, /anonymous clients have full access/],
+    [{ ZOO_TLS_CLIENT_KEYSTORE_FILE: "/a" }, /ZOO_TLS_CLIENT_ENABLE is not set/],
+    [{ LOG_LEVEL: "verbose" }, /ignoring LOG_LEVEL/],
+  ];
+  for (const [env, pattern] of warnedStarts)
+    it(`starts with a warning with ${JSON.stringify(env)}`, () => {
+      const { plan, getValue } = start(env);
+      expect(plan.warnings.join("\n")).to.match(pattern);
+      expect(getValue("clientPort")).to.equal("2181");
+    });
+
+  const rejectedStarts: readonly (readonly [Env, RegExp])[] = [
+    [{ ...confluentMember, ZOOKEEPER_SERVER_ID: "" }, /requires ZOOKEEPER_SERVER_ID/],
+    [{ ...confluentMember, ZOOKEEPER_SERVERS: "a:2888;b:2888" }, /"a:2888" is not a member address/],
+    [{ ...confluentMember, ZOO_SERVERS: "server.1=a:1:2" }, /list different members/],
+    [{ ...confluent, ZOOKEEPER_SSL_KEYSTORE_FILE: "/a" }, /ZOOKEEPER_SSL_KEYSTORE_FILE: unknown security/],
+    [{ ...confluent, KAFKA_OPTS: "-Dzookeeper.sessionRequireClientSaslAuth=true" }, /KAFKA_OPTS/],
+    [{ ZOO_SERVERS: "a,b,c" }, /ZOO_SERVERS: "a" is not a member address/],
+    [{ ZOO_ENABLE_AUTH: "enabled" }, /not a boolean/],
+    [{ ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "a,b", ZOO_SERVER_PASSWORDS: "x" }, /different lengths/],
+    [{ ZOO_ENABLE_QUORUM_AUTH: "yes" }, /requires ZOO_QUORUM_LEARNER_USER/],
+    [{ ZOO_SERVER_PASSWORDS_FILE: "/missing" }, /ZOO_SERVER_PASSWORDS_FILE: cannot read/],
+    [{ ALLOW_ANONYMOUS_LOGIN: "no" }, /authentication is not enabled/],
+  ];
+  for (const [env, pattern] of rejectedStarts)
+    it(`rejects ${JSON.stringify(env)}`, () => void expect(() => start(env)).to.throw(pattern));
+
+  it("opens no plaintext port if only a TLS port is configured", () => {
+    const cases: Env[] = [
+      { ZOOKEEPER_SECURE_CLIENT_PORT: "2281" },
+      { ZOO_SERVERS: officialList, ZOO_CFG_EXTRA: "secureClientPort=2281" },
+    ];
+    for (const env of cases) {
+      const { files } = planStart(env, { root, mountPoints });
+      expect(files.map(({ contents }) => String(contents)).join(""))
+        .to.match(/^secureClientPort=2281$/m)
+        .and.not.match(/2181/);
+    }
+  });
+
+  it("keeps a line break in a value from adding a setting", () => {
+    const env = { ...confluent, ZOOKEEPER_ADMIN_COMMAND_URL: "/a\nskipACL=yes" };
+    const { files } = planStart(env, { root, mountPoints });
+    expect(files.map(({ contents }) => String(contents)).join("")).to.contain("/a\\nskipACL=yes\n");
+  });
+
+  it("requires SASL for Bitnami's users, whose passwords can come from a file", () => {
+    const passwords = write("secret", 'a"b\\,second\n');
+    const { getValue } = start({
+      ZOO_ENABLE_AUTH: "yes",
+      ZOO_SERVER_USERS: "u,v",
+      ZOO_SERVER_PASSWORDS_FILE: passwords,
+    });
+    expect(getValue("sessionRequireClientSASLAuth")).to.equal("true");
+    const { sections } = parseJaas(readFileSync(join(root, "conf/zoo_jaas.conf"), "utf8"), "zoo_jaas.conf");
+    expect([...(sections.get("Server")?.[0].options ?? [])]).to.deep.equal([
+      ["user_u", 'a"b\\'],
+      ["user_v", "second"],
+    ]);
+  });
+
+  it("applies changed variables at the next start, unless the user edited the file", () => {
+    start(confluent);
+    expect(start({ ZOOKEEPER_CLIENT_PORT: "2182" }).getValue("clientPort")).to.equal("2182");
+    write("conf/zoo.cfg", `${readFileSync(join(root, "conf/zoo.cfg"), "utf8")}snapCount=50\n`);
+    const { getValue, plan } = start(confluent);
+    expect([getValue("clientPort"), getValue("snapCount")]).to.deep.equal(["2182", "50"]);
+    expect(plan.warnings.join()).to.match(/ignoring ZOOKEEPER_CLIENT_PORT/);
+  });
+
+  it("rejects members that an existing /conf/zoo.cfg lacks", () => {
+    start({});
+    expect(() => start(confluentMember)).to.throw(/ZOOKEEPER_SERVERS requires server.2/);
+  });
+
+  const mountCases: readonly (readonly [mounts: readonly string[], dataDir: string, logDir: string])[] = [
+    [[], "/data", "/datalog"],
+    [
+      ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"],
+      "/var/lib/zookeeper/data",
+      "/var/lib/zookeeper/log",
+    ],
+    [["/var/lib/zookeeper"], "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"],
+    [["/var/lib/zookeeper/data"], "/var/lib/zookeeper/data", "/var/lib/zookeeper/data"],
+    [["/bitnami"], "/bitnami/zookeeper/data", "/bitnami/zookeeper/data"],
+    [["/bitnami/zookeeper"], "/bitnami/zookeeper/data", "/bitnami/zookeeper/data"],
+    [["/opt/zookeeper-3.4.9/data"], "/opt/zookeeper-3.4.9/data", "/opt/zookeeper-3.4.9/data"],
+  ];
+  for (const [mounts, dataDir, logDir] of mountCases)
+    it(`stores the data in ${dataDir} with the volumes [${mounts.join()}]`, () => {
+      mount(...mounts);
+      expect(getDirs(start({}))).to.deep.equal([dataDir, logDir]);
+      writeData(dataDir, logDir);
+      rmSync(join(root, "conf"), { recursive: true });
+      expect(getDirs(start({}))).to.deep.equal([dataDir, logDir]);
+    });
+
+  it("runs as Bitnami's user on Bitnami's volume", () => {
+    mount("/bitnami/zookeeper");
+    expect(start(bitnami).plan.user).to.deep.equal({ uid: 1001, gid: 0 });
+  });
+
+  it("keeps the data of an earlier release, although another image's volume and zoo.cfg are mounted", () => {
+    mount("/bitnami/zookeeper");
+    write("/opt/bitnami/zookeeper/conf/zoo.cfg", `dataDir=${root}/bitnami/zookeeper/data\nclientPort=2182\n`);
+    writeData("/data", "/datalog");
+    const started = start(bitnami);
+    expect([...getDirs(started), started.getValue("clientPort")]).to.deep.equal([
+      "/data",
+      "/datalog",
+      "2182",
+    ]);
+    expect(started.plan.warnings.join()).to.match(/bitnami\/zookeeper\/data is empty and remains unused/);
+  });
+
+  for (const [dataDir, logDir] of [
+    ["/var/lib/zookeeper/data", "/datalog"],
+    ["/data", "/var/lib/zookeeper/data"],
+  ])
+    it(`keeps the directories ${dataDir} and ${logDir} that an earlier release was configured with`, () => {
+      mount("/var/lib/zookeeper");
+      writeData(dataDir, logDir);
+      const env = { ...confluent, ZOO_DATA_DIR: root + dataDir, ZOO_DATA_LOG_DIR: root + logDir };
+      expect(getDirs(start(env))).to.deep.equal([dataDir, logDir]);
+    });
+
+  it("rejects data in two locations", () => {
+    mount("/var/lib/zookeeper");
+    writeData("/data", "/datalog");
+    writeData("/var/lib/zookeeper/data", "/var/lib/zookeeper/log");
+    expect(() => start(confluent)).to.throw(/found ZooKeeper data in \S+zookeeper\/data and in \S+\/data,/);
+  });
+
+  it("does not merge the separate servers of an earlier release into an ensemble", () => {
+    writeData("/data", "/datalog");
+    write("/data/myid", "1\n");
+    expect(() => start(confluentMember)).to.throw(
+      /ZOOKEEPER_SERVER_ID is 2, but \S+ contains the data of server 1/,
+    );
+    expect(getDirs(start({ ...confluent, ZOOKEEPER_SERVER_ID: "2" }))).to.deep.equal(["/data", "/datalog"]);
+  });
+
+  for (const [logName, isTrusted] of [
+    ["log.1", true],
+    ["log.5", false],
+  ] as const)
+    it(`${isTrusted ? "trusts" : "does not trust"} data without a snapshot that starts with ${logName}`, () => {
+      mount("/opt/zookeeper-3.4.13/data");
+      write(`/opt/zookeeper-3.4.13/data/version-2/${logName}`);
+      expect(start({}).config.disk.snapshotTrustEmpty).to.equal(isTrusted);
+    });
+});
