@@ -333,8 +333,10 @@ function checkMemberCounts(settings: Settings, lines: readonly ServerLine[], ori
   }
   if (observerCount > 0)
     throw new ZabraError(`${origin}: observers require at least two voting server.N entries`);
-  // A line with a client address is not ignored. The official image configures a standalone server that way.
-  if (voterCount === 1 && lines[0].clientAddress === null) {
+  // The official image writes this line for every standalone server.
+  const isImageDefault =
+    settings.byName.get(`server.${lines.at(0)?.sid}`)?.value === "localhost:2888:3888;2181";
+  if (voterCount === 1 && !isImageDefault) {
     settings.notices.warn(
       `${origin}: only one server is listed, so the list is ignored and the server runs in standalone mode`,
     );

@@ -65,7 +65,7 @@ describe("the container start plan", () => {
     for (const { path, contents } of plan.files) write(path, contents);
     const loaded = loadConfig({ file: join(root, "conf/zoo.cfg"), env: { ...env, ...plan.exports } });
     const getValue = (key: string): string | undefined =>
-      loaded.config.source.effective.get(key)?.value.replace(root, "");
+      isSettingName(key) ? loaded.config.source.effective.get(key)?.value.replace(root, "") : undefined;
     return { ...loaded, plan, getValue };
   }
 
