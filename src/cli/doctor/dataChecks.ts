@@ -7,7 +7,11 @@ import { describeLogEnd } from "../../core/storage/logFormat.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import { findDirectoryOwner, formatOwner } from "../../server/disk/directoryLock.ts";
+import {
+  findDeletedDirectoryOwner,
+  findDirectoryOwner,
+  formatOwner,
+} from "../../server/disk/directoryLock.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { checkOversizedZnodes } from "../../server/runtime/limits/oversizedZnodes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
@@ -53,7 +57,9 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
   if (accessFinding !== null)
     return { name, findings: [accessFinding], state: null, lockOwner: null, repair: null, dryRun: null };
   const findOwner = async (): ReturnType<typeof findDirectoryOwner> =>
-    (await findDirectoryOwner(location.dataDir)) ?? findDirectoryOwner(location.dataLogDir);
+    (await findPathOwner(location.dataDir)) ??
+    (await findDirectoryOwner(location.dataDir)) ??
+    findDirectoryOwner(location.dataLogDir);
   const owner = await findOwner();
   const diagnosis = await examineFiles(name, location, owner === null ? null : formatOwner(owner));
   if (!(await hasDeletedFiles(location, diagnosis, owner, findOwner))) return diagnosis;

@@ -97,6 +97,8 @@ export interface DataLocation {
   readonly dataLogDir: string;
   /** The `version-2` subdirectories. */
   readonly dirs: StorageDirs;
+  /** True if neither a zoo.cfg nor `--logs` says where the logs are. */
+  readonly isLogDirAssumed?: boolean;
   /**
    * Whether the server is an ensemble member. A member needs its epoch files and can sync its data from a
    * leader.
@@ -158,6 +160,7 @@ export function getLocationFromPath(path: string, logsPath: string | undefined):
   const logsOption = logsPath === undefined ? "" : ` --logs ${quoteShellArg(logsPath)}`;
   return {
     ...getDataDirs(dataDir, dataLogDir),
+    isLogDirAssumed: logsPath === undefined,
     isMember: ["acceptedEpoch", "currentEpoch"].some((name) => existsSync(join(dataDir, "version-2", name))),
     maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
     maxBuffer: { bytes: limits.juteMaxBufferBytes, isKnown: false },

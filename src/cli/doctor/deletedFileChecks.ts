@@ -31,18 +31,18 @@ export async function hasDeletedFiles(
 }
 
 export function createDeletedFilesFinding(location: DataLocation): Finding {
-  const dirs = [...new Set([location.dirs.snapshots, location.dirs.logs])].join(" and ");
+  const dirs = [...new Set([location.dirs.snapshots, location.dirs.logs])];
   return {
     kind: "missing-log",
     weight: "todo",
     cause:
-      `files that the running server needs are missing from ${dirs}: they were deleted, or dataLogDir is ` +
-      "another directory",
+      `files that the running server needs are missing from ${dirs.join(" and ")}: they were deleted` +
+      (location.isLogDirAssumed === true ? ", or dataLogDir is another directory" : ""),
     loss:
       "none while the server is running, but " +
       (location.isMember
         ? "after a crash, only the other members would have the writes in deleted files"
         : "a restart would lose the writes in deleted files"),
-    next: { type: "backUpAndRestart", location },
+    next: { type: "backUpAndRestart", location, missingDirs: dirs.filter((dir) => !existsSync(dir)) },
   };
 }

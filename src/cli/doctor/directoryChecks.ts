@@ -144,7 +144,7 @@ const maxListedNames = 3;
  * would start with an empty tree.
  */
 export function checkLayout(
-  { dataDir, dataLogDir, dirs }: DataLocation,
+  { dataDir, dataLogDir, dirs, isLogDirAssumed }: DataLocation,
   isRunning: boolean,
 ): {
   isEmpty: boolean;
@@ -161,9 +161,14 @@ export function checkLayout(
     const zxid = parseSnapshotName(name)?.zxid ?? 0n;
     return zxid > max ? zxid : max;
   }, 0n);
+  const hasLogs = logs.some((name) => parseLogName(name) !== null);
+  if (isLogDirAssumed === true && !hasLogs && snapshots.includes(expectedDirectoryIdFileName)) {
+    const cause = `the server has a separate dataLogDir, so the logs are not in ${dataDir}`;
+    const next = "run zabra doctor <zoo.cfg>, or add --logs <dataLogDir>, before you follow any other advice";
+    return { isEmpty: false, findings: [{ kind: "folder", weight: "todo", cause, loss: "none", next }] };
+  }
   // A running server creates its first log after a restore or a SNAP with the next write.
-  if (isRunning || logs.some((name) => parseLogName(name) !== null) || latestSnapshotZxid === 0n)
-    return { isEmpty: false, findings: [] };
+  if (isRunning || hasLogs || latestSnapshotZxid === 0n) return { isEmpty: false, findings: [] };
   const hasSeparateLogDir = dataDir !== dataLogDir;
   // The dry run explains a member's replaced log directory.
   if (hasSeparateLogDir && snapshots.includes(expectedDirectoryIdFileName) && logs.length === 0)

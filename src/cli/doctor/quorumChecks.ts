@@ -130,7 +130,7 @@ interface PeerProbeResult {
   /** Whether the peer was reachable, but either side rejected the other. */
   readonly isRejected: boolean;
   /** `closed` means that the peer closed the connection after the handshake, without giving a reason. */
-  readonly problem: CertificateProblem | "closed" | "unresolved" | undefined;
+  readonly problem: CertificateProblem | "closed" | "unresolved" | "timeout" | undefined;
 }
 
 /**
@@ -335,7 +335,12 @@ function probePeer(
 ): Promise<Pick<PeerProbeResult, "error" | "isRejected" | "problem">> {
   return new Promise((resolve) => {
     transport.dial({ host, port }, dialTimeoutMs, {
-      onError: (error, level, problem) => resolve({ error, problem, isRejected: level === "warn" }),
+      onError: (error, level, problem) =>
+        resolve(
+          problem === "timeout"
+            ? { error: `${error}; the server may be paused or overloaded`, problem, isRejected: false }
+            : { error, problem, isRejected: level === "warn" },
+        ),
       onReady: (socket) => {
         let hasEnded = false;
         const finish = (error: string | null, problem?: PeerProbeResult["problem"]): void => {

@@ -25,9 +25,14 @@ export type Remedy =
     }
   | { readonly type: "checkDisk" | "rewriteSnapshot" }
   | {
-      readonly type:
-        "backUp" | "backUpAndRestart" | "backUpAndSelfRepair" | "compareDigests" | "repair" | "selfRepair";
+      readonly type: "backUp" | "backUpAndSelfRepair" | "compareDigests" | "repair" | "selfRepair";
       readonly location: DataLocation;
+    }
+  /** `missingDirs` must be recreated before the server can write a snapshot for the backup. */
+  | {
+      readonly type: "backUpAndRestart";
+      readonly location: DataLocation;
+      readonly missingDirs: readonly string[];
     }
   | { readonly type: "trustEmptySnapshot"; readonly location: DataLocation; readonly sudoPrefix: string };
 
@@ -98,6 +103,12 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
       return `the server ${formatBackupHint(remedy.location, wording)}`;
     case "backUpAndRestart":
       return (
+        (remedy.location.isLogDirAssumed === true
+          ? "if zoo.cfg sets dataLogDir, run: zabra doctor <zoo.cfg>; "
+          : "") +
+        (remedy.missingDirs.length === 0
+          ? ""
+          : `as the server's user, run: mkdir -p ${remedy.missingDirs.map(quoteShellArg).join(" ")}; `) +
         `if the files were deleted, ${remedy.location.isMember ? "the" : "stop all clients that write. The"} ` +
         `server ${formatBackupHint(remedy.location, wording)}. After that, ${wording.restart} opens a new ` +
         "log. Restore the backup if data is then missing"

@@ -15,7 +15,7 @@ import {
 import { readdir } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { hostname } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join, resolve as resolvePath } from "node:path";
 import { delay } from "../../node/realTime.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -516,6 +516,19 @@ export async function findDirectoryOwner(path: string): Promise<LockOwner | null
   } finally {
     if (dir.fd !== null) closeSync(dir.fd);
   }
+}
+
+/** Finds a server on Linux that has locked this path, even if the directory has since been deleted. */
+export async function findPathOwner(path: string): Promise<LockOwner | null> {
+  if (process.platform !== "linux") return null;
+  const response = await queryLocalSocket(`\0zabra-${hashPath(resolveExistingPart(resolvePath(path)))}`);
+  const isForeign = isDifferentDirectory(response ?? "", { id: "", mounts: getMountNamespace() });
+  return isForeign ? null : parseOwner(response);
+}
+
+/** Resolves the symlinks in the part of an absolute path that exists. */
+function resolveExistingPart(path: string): string {
+  return existsSync(path) ? realpathSync(path) : join(resolveExistingPart(dirname(path)), basename(path));
 }
 
 /** Asks the lock owner for its identity. If there is no response, searches /proc for the process. */

@@ -171,10 +171,10 @@ export class QuorumTls {
       destroySocket(socket);
       rawSocket.destroy();
     };
-    const fail = (reason: string, certificateProblem?: CertificateProblem): void => {
+    const fail = (reason: string, problem?: CertificateProblem | "timeout"): void => {
       if (isDone) return;
       cancel();
-      listener.onError(`TLS: ${reason}`, "warn", certificateProblem);
+      listener.onError(`TLS: ${reason}`, "warn", problem);
     };
     const onError = (error: Error): void =>
       fail(createHandshakeError(error, socket, this.#connectionInfo).message, findCertificateProblem(error));
@@ -190,7 +190,7 @@ export class QuorumTls {
         (error: unknown) => fail(getErrorMessage(error), "other"),
       );
     };
-    const timer = setTimeout(() => fail("handshake timed out"), timeoutMs);
+    const timer = setTimeout(() => fail("handshake timed out", "timeout"), timeoutMs);
     socket.on("error", onError).on("close", onClose).on("secureConnect", onSecure);
     return cancel;
   }

@@ -10,7 +10,7 @@ export type FailureLevel = "debug" | "info" | "warn";
 /** Receives the result of an outbound or inbound connection setup. Exactly one of the callbacks is called. */
 export interface HandshakeListener {
   onReady(socket: Socket): void;
-  onError(reason: string, level: FailureLevel, problem?: CertificateProblem | "unresolved"): void;
+  onError(reason: string, level: FailureLevel, problem?: CertificateProblem | "unresolved" | "timeout"): void;
 }
 
 /** Destroys a socket, ignoring late errors so that they cannot crash the process. */

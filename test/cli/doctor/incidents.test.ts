@@ -62,8 +62,8 @@ describe("zabra doctor during an incident", function () {
   }
 
   /** Resolves with the two followers. */
-  async function startEnsemble(): Promise<RunningServer[]> {
-    const settings = await getMemberSettings();
+  async function startEnsemble(extraSettings: Settings = {}): Promise<RunningServer[]> {
+    const settings = { ...(await getMemberSettings()), ...extraSettings };
     const members = await Promise.all([1, 2, 3].map((sid) => start(settings, [], sid)));
     return members.filter(({ process }) => !process.lines.join().includes("LEADING"));
   }
@@ -96,6 +96,51 @@ describe("zabra doctor during an incident", function () {
     expect((await getMemberNotes()).join()).to.match(
       new RegExp(`server ${frozenFollower.dataDir.at(-1)} .*may be paused`),
     );
+  });
+
+  it("does not blame certificates for a frozen voter with sslQuorum", async function () {
+    skipUnless(this, "linux");
+    const store = `${dir}/store.pem`;
+    writeFileSync(store, createCertificate({ hosts: ["127.0.0.1"] }).pem);
+    const [follower, frozenFollower] = await startEnsemble({
+      sslQuorum: true,
+      "ssl.quorum.keyStore.location": store,
+      "ssl.quorum.trustStore.location": store,
+    });
+    frozenFollower.process.child.kill("SIGSTOP");
+    const { findings } = await runDoctor(follower.configFile);
+    expect(findings.filter(({ kind }) => kind === "certificate")).to.deep.equal([]);
+    expect(findings.map(({ cause }) => cause).join()).to.include("may be paused");
+  });
+
+  it("gives advice that saves the data if the whole dataDir of a running server was deleted", async function () {
+    skipUnless(this, "linux");
+    const [adminPort] = await findFreePorts(1);
+    const server = await start({ "admin.enableServer": true, "admin.serverPort": adminPort });
+    await createZnode(server, "/a");
+    rmSync(server.dataDir, { recursive: true });
+    const problems = await getProblems(server.configFile);
+    expect(problems.map(({ kind }) => kind)).to.deep.equal(["missing-log"]);
+    expect(problems[0].next).to.include(`mkdir -p ${server.dataDir}/version-2;`);
+    mkdirSync(`${server.dataDir}/version-2`, { recursive: true });
+    await expectMissingLogs(server.configFile);
+    const backupArgs = ["backup", `${dir}/backups`, "--from", `http://127.0.0.1:${adminPort}`];
+    expect((await runCli(...backupArgs, "--auth", "ip:")).code).to.equal(0);
+    await server.process.stop();
+    const { port } = await start({});
+    expect((await runCli("shell", "--server", `127.0.0.1:${port}`, "ls", "/")).stdout).to.include("[a, ");
+  });
+
+  it("first asks for the zoo.cfg if the data directory lacks the logs of a running member", async function () {
+    skipUnless(this, "linux");
+    const settings = await getMemberSettings();
+    const [member] = await Promise.all(
+      [1, 2].map((sid) => start({ ...settings, dataLogDir: `${dir}/logs${sid}` }, [], sid)),
+    );
+    await createZnode(member, "/a");
+    const steps = (await getProblems(member.dataDir)).map(({ next }) => next);
+    expect(steps[0]).to.match(/^(if zoo.cfg sets dataLogDir, run:|run) zabra doctor <zoo.cfg>/);
+    expect(steps.join()).to.include("--logs <dataLogDir>");
   });
 
   it("reports the deleted logs of a running member", async function () {
