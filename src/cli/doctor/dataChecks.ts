@@ -7,11 +7,7 @@ import { describeLogEnd } from "../../core/storage/logFormat.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import {
-  findDeletedDirectoryOwner,
-  findDirectoryOwner,
-  formatOwner,
-} from "../../server/disk/directoryLock.ts";
+import { findDirectoryOwner, findPathOwner, formatOwner } from "../../server/disk/directoryLock.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { checkOversizedZnodes } from "../../server/runtime/limits/oversizedZnodes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
