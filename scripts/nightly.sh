@@ -96,6 +96,13 @@ for system in kafka solr; do
   is_selected systems && run_check npx tsx compat/systems/check.ts "$system"
 done
 is_selected packages && run_check npm run --silent compat:managers
+is_selected packages && run_check compat/tools/testing/lint/run --all
+is_selected packages && run_check bash -c 'npm run --silent release -- package file platform-packages portable-packages &&
+  npx tsx compat/tools/testing/guide.ts --from dist/release'
+is_selected engines && .ci/tools qemu-aarch64=qemu-user \
+  /usr/aarch64-linux-gnu/lib/libstdc++.so.6=libstdc++6-arm64-cross \
+  /usr/aarch64-linux-gnu/lib/libatomic.so.1=libatomic1-arm64-cross
+is_selected engines && run_check npx tsx compat/deployments/platforms/releaseWorkflow.ts
 is_selected kill && run_check npm run --silent loop:kill -- --seconds "$(scale 600)"
 is_selected folders && run_check npm run --silent loop:folders -- --seconds "$(scale 600)"
 is_selected older && run_check npm run --silent compat:older -- --rounds 10
@@ -158,8 +165,8 @@ for members in zabra,zabra,zabra zabra,apache,zabra; do
 done
 
 wait "$background_pid"
-is_selected heavy && run_check npx tsx compat/tools/du/check.ts
 # These checks measure time, so they run after the background checks.
+is_selected heavy && run_check npx tsx compat/tools/du/check.ts
 if is_selected availability; then
   .ci/tools nft=nftables
   run_check npm run --silent compat:availability
