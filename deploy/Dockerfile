@@ -1,6 +1,6 @@
 # Zabra with the variables, directories, users and ports of the official ZooKeeper image, and those of the Confluent,
 # Bitnami and wurstmeister images.
-# In a checkout: docker build -f deploy/Dockerfile -t zabra .
+# In a checkout: docker build --pull -f deploy/Dockerfile -t zabra .
 
 FROM node:24-slim AS build
 WORKDIR /zabra

@@ -1,5 +1,5 @@
 # A three-server ensemble on one machine, for evaluation. In a checkout:
-#   docker build -f deploy/Dockerfile -t zabra . && docker compose -f deploy/compose.yaml up
+#   docker build --pull -f deploy/Dockerfile -t zabra . && docker compose -f deploy/compose.yaml up
 # Clients connect to localhost:2181,localhost:2182,localhost:2183.
 # To scale the running ensemble to between one and five servers: deploy/compose-scale.sh 5
 # With more than three servers, pass `--profile more` to `up` and `down`.
