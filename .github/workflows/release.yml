@@ -28,9 +28,6 @@ jobs:
           - platform: linux-arm64
             runner: ubuntu-24.04-arm
             parts: file deb image platform-packages
-          - platform: darwin-x64
-            runner: macos-15-intel
-            parts: file platform-packages
           - platform: darwin-arm64
             runner: macos-15
             parts: file platform-packages

@@ -43,9 +43,9 @@ await check("the single executable example builds a server and starts it", async
 });
 
 await check("the cross-build example builds an executable for macOS", async () => {
-  await runScript(findExample("--platform darwin-x64"));
+  await runScript(findExample("--platform darwin-arm64"));
   const machOMagic = 0xfeedfacf;
-  assert.equal(readFileSync(join(checkoutCopy, "dist", "zabra-darwin-x64")).readUInt32LE(0), machOMagic);
+  assert.equal(readFileSync(join(checkoutCopy, "dist", "zabra-darwin-arm64")).readUInt32LE(0), machOMagic);
 });
 
 await check("the docker examples build and push the image", async () => {

@@ -165,7 +165,7 @@ await check("attaches every artifact with its checksum and SBOM", async () => {
     readFileSync(join(releaseDir, "SHA256SUMS"), "utf8").trim().split("\n").toSorted(),
   );
   const names = [...github.sha256ByAsset.keys()];
-  const platforms = ["linux-x64", "linux-arm64", "darwin-x64", "darwin-arm64", "win32-x64"];
+  const platforms = ["linux-x64", "linux-arm64", "darwin-arm64", "win32-x64"];
   const wheels = names.filter((name) => name.endsWith(".whl"));
   assert.equal(wheels.length, platforms.length);
   const programs = [
