@@ -291,6 +291,8 @@ export async function createFailureFinding(failure: StartupFailure): Promise<Fin
 }
 
 async function describeDataLoss({ location, error, plan, logs }: StartupFailure): Promise<string> {
+  if (plan === null && hasFilesInBothDirs(location, error))
+    return "unknown, because the files in the two directories can belong to different histories";
   if (plan === null)
     return error instanceof ZabraError && ["MIXED_FOLDERS", "MISSING_FOLDER"].includes(error.code)
       ? "none, because the files are intact and only need to be moved to where the server expects them"
@@ -333,11 +335,21 @@ function chooseRemedy({ location, error, plan, isRunning }: StartupFailure): Rem
       `${snapshots} and ${logs} are the same directory, so remove dataLogDir from zoo.cfg, or mount a ` +
       "separate volume there and move the logs to it"
     );
+  if (hint && hasFilesInBothDirs(location, error)) return hint;
   const command =
     file?.startsWith(`${snapshots}/`) === true
       ? `${getMkdirPrefix(logs, location)}mv -n ${quoteShellArg(snapshots)}/log.* ${quoteShellArg(logs)}/`
       : `${getMkdirPrefix(snapshots, location)}mv -n ${quoteShellArg(logs)}/snapshot.* ${quoteShellArg(snapshots)}/`;
   return { type: "shell", command };
+}
+
+/** Returns true if misplaced files cannot be moved, because their directory has files of the same kind. */
+function hasFilesInBothDirs({ dirs: { snapshots, logs } }: DataLocation, error: Error): boolean {
+  if (!(error instanceof ZabraError) || error.code !== "MIXED_FOLDERS" || isSameDirectory(snapshots, logs))
+    return false;
+  const [targetDir, prefix] =
+    error.file?.startsWith(`${snapshots}/`) === true ? [logs, "log."] : [snapshots, "snapshot."];
+  return (listDir(targetDir) ?? []).some((name) => name.startsWith(prefix));
 }
 
 /** Detects one volume that is mounted at two paths, and symlinks. */
@@ -386,7 +398,7 @@ const warningTemplates: Readonly<Record<StartupWarning["code"], FindingTemplate>
     kind: "folder",
     weight: "todo",
     loss: "none yet, but the server would start with incomplete data",
-    next: "move the files to the expected directory before you start the server",
+    next: "before you start the server, mount or restore the missing files, without overwriting any existing file",
   },
 };
 

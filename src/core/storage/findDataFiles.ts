@@ -170,6 +170,21 @@ export async function isFileListed(
   return entries.some((entry) => entry.name === name);
 }
 
+/** Advises a move only if it can neither overwrite a file nor combine two histories. */
+function formatMisplacedHint(
+  kind: "log" | "snapshot",
+  targetDir: string,
+  targetEntries: DirectoryEntry[],
+): string {
+  if (!targetEntries.some(({ name }) => name.startsWith(`${kind}.`)))
+    return `move the ${kind}s to ${targetDir} or correct dataDir and dataLogDir`;
+  return (
+    `${targetDir} also contains ${kind}s, which can have the same names but different data, so do not ` +
+    `combine them. Back up both directories, and set the obsolete ${kind}s aside in a new directory, or ` +
+    "correct dataDir and dataLogDir"
+  );
+}
+
 /**
  * Throws if logs or snapshots are in the wrong directory, which happens if dataDir or dataLogDir is changed
  * without moving the files (FileTxnSnapLog).
@@ -183,7 +198,7 @@ function checkNoMisplacedFiles(
   if (misplacedLog !== undefined) {
     throw new ZabraError(
       `Snapshot directory has log files: ${misplacedLog.name} in ${dirs.snapshots}`,
-      `move the logs to ${dirs.logs} or correct dataDir and dataLogDir`,
+      formatMisplacedHint("log", dirs.logs, logEntries),
       { code: "MIXED_FOLDERS", file: `${dirs.snapshots}/${misplacedLog.name}` },
     );
   }
@@ -191,7 +206,7 @@ function checkNoMisplacedFiles(
   if (misplacedSnapshot !== undefined) {
     throw new ZabraError(
       `Log directory has snapshot files: ${misplacedSnapshot.name} in ${dirs.logs}`,
-      `move the snapshots to ${dirs.snapshots} or correct dataDir and dataLogDir`,
+      formatMisplacedHint("snapshot", dirs.snapshots, snapshotEntries),
       { code: "MIXED_FOLDERS", file: `${dirs.logs}/${misplacedSnapshot.name}` },
     );
   }

@@ -195,7 +195,11 @@ describe("zabra doctor with a data directory", function () {
     await withGoldenCopy("split_dirs", async (dir) => {
       cpSync(join(dir, "log/version-2/log.1"), join(dir, "data/version-2/log.1"));
       const { findings } = await diagnoseDataDir(join(dir, "data"), join(dir, "log"));
-      expect(getSingleFinding(findings, "folder").next).to.match(/^mv -n /);
+      expect(getSingleFinding(findings, "folder").next).to.match(/also contains logs.*do not combine/);
+      for (const name of readdirSync(join(dir, "log/version-2")))
+        renameSync(join(dir, "log/version-2", name), join(dir, "data/version-2", name));
+      const withoutLogs = await diagnoseDataDir(join(dir, "data"), join(dir, "log"));
+      expect(JSON.stringify(withoutLogs.findings[0].next)).to.contain('"command":"mv -n ');
     });
   });
 

@@ -282,6 +282,14 @@ describe("data directory handling during recovery", () => {
       expect((await runRecovery(dataDir, log)).error).to.include({ code: "MIXED_FOLDERS", exitCode: 3 });
     }));
 
+  it("does not advise moving files into a directory that has files of the same kind", () =>
+    withSplitDirs(async (dataDir, log) => {
+      renameSync(join(dataDir, "snapshot.0"), join(log, "snapshot.0"));
+      expect(String((await runRecovery(dataDir, log)).error)).to.match(/also contains snapshots/);
+      renameSync(join(log, "log.1"), join(dataDir, "log.1"));
+      expect(String((await runRecovery(dataDir, log)).error)).to.match(/also contains logs/);
+    }));
+
   it("creates missing directories only if datadir.autocreate is enabled", () =>
     withSplitDirs(async (dataDir) => {
       const missingDir = join(dataDir, "../new/version-2");
