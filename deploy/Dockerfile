@@ -30,6 +30,8 @@ RUN userdel --remove node \
  && install --directory --owner=zookeeper --group=0 --mode=775 /conf /data /datalog /logs \
     /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log /etc/kafka /opt/zookeeper-3.4.13/data \
  && install --directory --owner=1001 --group=0 --mode=775 /bitnami /bitnami/zookeeper /bitnami/zookeeper/data
+# Docker copies this file into a new volume, which distinguishes it from a volume that Confluent's image has used.
+RUN touch /var/lib/zookeeper/.zabra
 # Link the official image's installation directory, for scripts that use absolute paths. Create only one link, because
 # scripts expect /apache-zookeeper-*-bin to expand to a single path.
 ARG APACHE_VERSION=3.9.6

@@ -249,6 +249,11 @@ export const variableGroups: readonly VariableGroup[] = [
       ["ZOOKEEPER_SERVER_ID", "`1`", "The server ID. Required in an ensemble."],
       ["ZOOKEEPER_SERVERS", "none", "The members in ID order, such as `zoo1:2888:3888;zoo2:2888:3888`."],
       [
+        "ZABRA_ACCEPT_MISSING_LOGS",
+        "`false`",
+        "Zabra only. Starts from the snapshots in `/var/lib/zookeeper/data` although their logs are missing. Loses all later writes.",
+      ],
+      [
         "ZOOKEEPER_GROUPS ZOOKEEPER_WEIGHTS",
         "none",
         "The `group.N` and `weight.N` values, separated by semicolons.",
@@ -271,7 +276,11 @@ export const variableGroups: readonly VariableGroup[] = [
     rows: [
       ["ZOO_SERVER_ID", "`1`", "The server ID."],
       ["ZOO_LOG_LEVEL", "`INFO`", "Log level. `LOG_LEVEL` takes precedence."],
-      ["ALLOW_ANONYMOUS_LOGIN", "`yes`", "If `no`, the server does not start without `ZOO_ENABLE_AUTH`."],
+      [
+        "ALLOW_ANONYMOUS_LOGIN",
+        "`yes`",
+        "If `no`, the server does not start without `ZOO_ENABLE_AUTH` and users.",
+      ],
       ["ZOO_ENABLE_AUTH", "`no`", "Requires clients to authenticate with SASL, if there are users."],
       ["ZOO_SERVER_USERS ZOO_SERVER_PASSWORDS", "none", "The users that clients can authenticate as."],
       ["ZOO_CLIENT_USER ZOO_CLIENT_PASSWORD", "none", "Credentials for `zkCli.sh` in the container."],

@@ -2,7 +2,7 @@
 //
 //   npx tsx compat/deployments/containers/imageSwap.ts
 import assert from "node:assert/strict";
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type ConnectOptions } from "../../../src/client/node/nodeClient.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
@@ -16,6 +16,7 @@ interface Service {
   readonly environment?: Readonly<Record<string, string>>;
   readonly volumes?: readonly string[];
   readonly user?: string;
+  readonly capDrop?: string;
   readonly command?: readonly string[];
 }
 
@@ -32,7 +33,7 @@ await podman("network", "create", "zoo");
 
 function buildRunArgs(
   name: string,
-  { environment = {}, volumes = [], user, command = [] }: Service,
+  { environment = {}, volumes = [], user, capDrop, command = [] }: Service,
 ): string[] {
   return [
     `--name=${name}`,
@@ -41,6 +42,7 @@ function buildRunArgs(
     ...Object.entries(environment).map(([key, value]) => `--env=${key}=${value}`),
     ...volumes.map((volume) => `--volume=${volume}`),
     ...(user === undefined ? [] : [`--user=${user}`]),
+    ...(capDrop === undefined ? [] : [`--cap-drop=${capDrop}`]),
     imageName,
     ...command,
   ];
@@ -226,6 +228,12 @@ const volumeCases: readonly (readonly [
     "1000",
     "nc -z localhost 2181",
   ],
+  [
+    "Confluent with one volume and no capabilities",
+    { environment: confluent, volumes: ["c3:/var/lib/zookeeper/data"], capDrop: "ALL" },
+    "0",
+    "nc -z localhost 2181",
+  ],
   ["Bitnami", { environment: bitnami, volumes: ["b1:/bitnami"] }, "1001", "zkServer.sh status"],
   [
     "Bitnami as user 1001",
@@ -271,6 +279,32 @@ await checkSwap(
       run(["podman", "run", "--timeout=60", ...args]),
       /exited with 2:\nfound ZooKeeper data in \/bitnami\/zookeeper\/data and in \/data/,
     );
+  },
+);
+
+await checkSwap(
+  "wurstmeister: standalone data joins an ensemble only after the documented steps",
+  async () => {
+    const getDir = (id: number): string => join(tempDir, `member${id}`);
+    const getVolumes = (id: number): string[] => [`${getDir(id)}:/opt/zookeeper-3.4.13/data`];
+    const servers = [1, 2, 3].map((id) => `server.${id}=zoo${id}:2888:3888;2181`).join(" ");
+    const getService = (id: number): Service => ({
+      environment: { ZOO_MY_ID: String(id), ZOO_SERVERS: servers },
+      volumes: getVolumes(id),
+    });
+    mkdirSync(getDir(1));
+    await write(await up("zoo1", { volumes: getVolumes(1) }), "/retained");
+    await podman("rm", "--force", "--volumes", "zoo1");
+    rmSync(join(getDir(1), "myid"));
+    await assert.rejects(
+      run(["podman", "run", "--timeout=60", ...buildRunArgs("zoo1", getService(1))]),
+      /contains the data of a standalone server/,
+    );
+    for (const id of [2, 3]) cpSync(getDir(1), getDir(id), { recursive: true });
+    for (const id of [1, 2, 3]) writeFileSync(join(getDir(id), "myid"), `${id}\n`);
+    await up("zoo3", getService(3));
+    await expectZnode(await up("zoo2", getService(2)), "/retained");
+    await expectZnode(await up("zoo1", getService(1)), "/retained");
   },
 );
 

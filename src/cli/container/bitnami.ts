@@ -1,5 +1,6 @@
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigDraft } from "./configDraft.ts";
+import { findJaasFiles } from "./credentialFiles.ts";
 import { hasBitnamiMembers } from "./members.ts";
 import { bitnamiFeatures, bitnamiFlags, bitnamiSettings, officialSettings } from "./settingTables.ts";
 import { splitList, type Variables } from "./variables.ts";
@@ -54,7 +55,8 @@ export function applyBitnamiVariables(variables: Variables, draft: ConfigDraft):
     } else warnAboutDisabledFeature(variables, flag, Object.keys(settings));
   const jaasText = applyClientAuth(variables, draft) + applyQuorumAuth(variables, draft);
   // FIPS mode forbids DIGEST-MD5.
-  if (jaasText !== "") draft.addDefaults({ "fips-mode": "false" });
+  if (jaasText !== "" || draft.get("authProvider.1") !== undefined)
+    draft.addDefaults({ "fips-mode": "false" });
   for (const name of variables.names)
     if (name.startsWith("ZOO_CFG_") && name !== "ZOO_CFG_EXTRA")
       draft.set(name.slice("ZOO_CFG_".length).replaceAll("_", "."), variables.get(name) ?? "", name);
@@ -70,35 +72,51 @@ function warnAboutDisabledFeature(variables: Variables, flag: string, names: rea
 function applyClientAuth(variables: Variables, draft: ConfigDraft): string {
   const flag = "ZOO_ENABLE_AUTH";
   const allowsAnonymous = variables.getFlag("ALLOW_ANONYMOUS_LOGIN");
-  const isEnabled = variables.getFlag(flag) === true;
-  const users = isEnabled ? readUsers(variables, "ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS") : [];
-  if (users.length === 0) {
-    if (!isEnabled && allowsAnonymous === false)
+  const isEnabled = variables.getFlag(flag);
+  const enableHint =
+    "set ZOO_ENABLE_AUTH=yes, ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, or set ALLOW_ANONYMOUS_LOGIN=yes";
+  if (isEnabled !== true) {
+    if (allowsAnonymous === false)
       throw new ZabraError(
         "ALLOW_ANONYMOUS_LOGIN forbids anonymous clients, but authentication is not enabled",
-        "set ZOO_ENABLE_AUTH=yes, ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, or set ALLOW_ANONYMOUS_LOGIN=yes",
+        enableHint,
       );
-    if (isEnabled)
-      variables.warnings.push(
-        `${flag} has no effect without ZOO_SERVER_USERS: as in Bitnami's image, anonymous clients have full access`,
+    // Bitnami's image does not start in this case either.
+    if (
+      isEnabled === undefined &&
+      allowsAnonymous === undefined &&
+      variables.peek("ZOO_SERVER_USERS") !== undefined
+    )
+      throw new ZabraError("ZOO_SERVER_USERS lists users, but authentication is not enabled", enableHint);
+    warnAboutDisabledFeature(
+      variables,
+      flag,
+      AUTH_VARIABLES.filter((name) => /^ZOO_(SERVER|CLIENT)_/.test(name)),
+    );
+    return "";
+  }
+  const users = readUsers(variables, "ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS");
+  const provider = { "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider" };
+  if (users.length === 0 && findJaasFiles(variables).length === 0) {
+    const misspelledNames = variables.unhandledNames.filter((name) => /^ZOO_SERVERS?_(USER|PASS)/.test(name));
+    if (allowsAnonymous === false || misspelledNames.length > 0)
+      throw new ZabraError(
+        `${flag} is set, but there are no users, so the server would accept anonymous clients`,
+        `set ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS${misspelledNames.length > 0 ? ` instead of ${misspelledNames.join(", ")}` : ""}`,
       );
-    else
-      warnAboutDisabledFeature(
-        variables,
-        flag,
-        AUTH_VARIABLES.filter((name) => /^ZOO_(SERVER|CLIENT)_/.test(name)),
-      );
+  }
+  if (users.length === 0 && allowsAnonymous !== false) {
+    draft.addDefaults(provider);
+    variables.warnings.push(
+      `without ZOO_SERVER_USERS, ${flag} does not require clients to authenticate: as in Bitnami's image, ` +
+        "anonymous clients can connect unless you set sessionRequireClientSASLAuth=true",
+    );
     return "";
   }
   // DIFFERS: Bitnami's image restricts the root znode's ACL through a temporary server on the first start.
   // Requiring SASL also keeps anonymous clients out, and leaves no interval in which the tree is open.
-  draft.addDefaults(
-    {
-      "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
-      sessionRequireClientSASLAuth: "true",
-    },
-    flag,
-  );
+  draft.addDefaults({ ...provider, sessionRequireClientSASLAuth: "true" }, flag);
+  if (users.length === 0) return "";
   return (
     formatJaasSection("Server", users) +
     formatJaasSection("Client", readCredentials(variables, "ZOO_CLIENT_USER", "ZOO_CLIENT_PASSWORD"))

@@ -39,7 +39,7 @@ const imagePaths: readonly ImagePaths[] = [
   { image: "wurstmeister", baseDir: "tmp/zookeeper", dataDir: "tmp/zookeeper" },
 ];
 
-function listDir(dir: string): string[] {
+export function listDir(dir: string): string[] {
   try {
     return readdirSync(dir);
   } catch {
@@ -78,7 +78,7 @@ const listLogZxids = (dir: string): bigint[] =>
 export const hasLogs = (dir: string): boolean => listLogZxids(dir).length > 0;
 export const hasSnapshots = (dir: string): boolean =>
   listDataFiles(dir).some((name) => parseSnapshotName(name) !== null);
-const hasEpoch = (dir: string): boolean => listDataFiles(dir).includes("currentEpoch");
+export const hasEpoch = (dir: string): boolean => listDataFiles(dir).includes("currentEpoch");
 export const hasData = (dir: string): boolean => hasSnapshots(dir) || hasLogs(dir) || hasEpoch(dir);
 
 /**

@@ -1,19 +1,15 @@
-import {
-  accessSync,
-  constants,
-  lchownSync,
-  lstatSync,
-  mkdirSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { dirname, join } from "node:path";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import { createFileError } from "../../node/textFile.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readOptionalFile } from "./configFile.ts";
-import { planStart, type StartPlan } from "./startPlan.ts";
+import {
+  dropPrivileges,
+  explainPermissionError,
+  findReasonToStayRoot,
+  runFileOperation,
+} from "./privileges.ts";
+import { planStart } from "./startPlan.ts";
 
 /*
  * The program behind deploy/docker-entrypoint.sh. Its arguments are the container's command. It prepares the
@@ -29,42 +25,6 @@ function readMountPoints(): string[] {
   return lines.flatMap((line) => line.split(" ").at(4) ?? []);
 }
 
-function runFileOperation(description: string, operation: () => void): void {
-  try {
-    operation();
-  } catch (error) {
-    throw createFileError(`cannot ${description}`, error);
-  }
-}
-
-/** Changes the owner of a tree without following symbolic links. */
-function changeOwner(path: string, user: StartPlan["user"]): void {
-  const stats = lstatSync(path);
-  if (stats.isDirectory()) for (const name of readdirSync(path)) changeOwner(join(path, name), user);
-  if (stats.uid !== user.uid) lchownSync(path, user.uid, user.gid);
-}
-
-function isWritable(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-/** Gives the directories to the server's user, and continues as that user. */
-function dropPrivileges({ dirs, files, user }: StartPlan): void {
-  for (const dir of dirs) runFileOperation(`change the owner of ${dir}`, () => changeOwner(dir, user));
-  // Docker creates a missing bind mount, such as an empty /conf, for root.
-  for (const dir of files.map(({ path }) => dirname(path)))
-    if (lstatSync(dir).uid === 0 && (lstatSync(dir).mode & constants.S_IWOTH) === 0 && isWritable(dir))
-      runFileOperation(`change the owner of ${dir}`, () => lchownSync(dir, user.uid, user.gid));
-  process.setgroups?.([user.gid]);
-  process.setgid?.(user.gid);
-  process.setuid?.(user.uid);
-}
-
 function prepareContainer(command: readonly string[]): string[] {
   // The command can export more variables before it calls the start script.
   if (command.some((arg) => startScript.test(arg))) return [];
@@ -76,9 +36,12 @@ function prepareContainer(command: readonly string[]): string[] {
     value === undefined ? `unset ${name}` : `export ${name}=${quoteShellArg(value)}`,
   );
   if (command[0] === "zkServer.sh" && process.getuid?.() === 0) {
-    dropPrivileges(plan);
-    const groupOption = plan.user.gid === 0 ? "--clear-groups" : "--init-groups";
-    lines.push(`set -- setpriv --reuid=${plan.user.uid} --regid=${plan.user.gid} ${groupOption} "$@"`);
+    const reason = findReasonToStayRoot(plan);
+    if (reason === null) {
+      dropPrivileges(plan);
+      const groupOption = plan.user.gid === 0 ? "--clear-groups" : "--init-groups";
+      lines.push(`set -- setpriv --reuid=${plan.user.uid} --regid=${plan.user.gid} ${groupOption} "$@"`);
+    } else process.stderr.write(`warning: the server runs as root, because ${reason}\n`);
   }
   for (const { path, contents, isSecret = false } of plan.files)
     runFileOperation(`write ${path}`, () => {
@@ -93,6 +56,6 @@ try {
   process.stdout.write(prepareContainer(process.argv.slice(2)).join("\n"));
 } catch (error) {
   if (!(error instanceof ZabraError)) throw error;
-  process.stderr.write(`${error.message}\n`);
+  process.stderr.write(`${explainPermissionError(error).message}\n`);
   process.exitCode = error.exitCode;
 }

@@ -20,10 +20,14 @@ export interface RequestedId {
 
 const addressPattern = String.raw`(?:\[[^\]]+\]|[^\s:=]+):\d+:\d+(?::(?:observer|participant))?`;
 const bitnamiMember = new RegExp(String.raw`^(?<address>${addressPattern})(?:::(?<id>\d+))?$`);
-const confluentMember = new RegExp(String.raw`^(?:server\.(?<id>\d+)=)?(?<address>${addressPattern})$`);
+const confluentMember = new RegExp(
+  String.raw`^(?:server\.(?<id>\d+)=)?(?<address>${addressPattern}(?:;.+)?)$`,
+);
+/** A semicolon separates the entries, except before the client address of a `server.N=` entry. */
+const listEntry = /server\.\d+=[^\s,;]+;(?:(?:\[[^\]]+\]|[^\s,;:=]+):)?\d+(?![^\s,;])|[^\s,;]+/g;
 
 function parseMembers(variable: string, text: string, pattern: RegExp, example: string): string[] {
-  return splitList(unquote(text)).map((entry, index) => {
+  return (unquote(text).match(listEntry) ?? []).map((entry, index) => {
     const groups = pattern.exec(entry)?.groups;
     if (groups === undefined)
       throw new ZabraError(`${variable}: "${entry}" is not a member address`, `use the format ${example}`);

@@ -17,9 +17,9 @@ export function selectOptionVariables(variables: Variables, images: readonly Ima
 }
 
 /** Returns the options that the image adds to SERVER_JVMFLAGS. */
-export function buildImageFlags(variables: Variables): string[] {
-  // As in the original images, the AdminServer listens on all interfaces. zoo.cfg can override this.
-  const flags = ["-Dzookeeper.admin.serverAddress=0.0.0.0"];
+export function buildImageFlags(variables: Variables, adminAddress: string): string[] {
+  // zoo.cfg can override this address.
+  const flags = [`-Dzookeeper.admin.serverAddress=${adminAddress}`];
   variables.loadFile("ZOO_SUPER_PASSWORD");
   const [password, file] = [variables.get("ZOO_SUPER_PASSWORD"), variables.get("ZOO_SUPER_PASSWORD_FILE")];
   if (password !== undefined) {

@@ -12,13 +12,15 @@ import {
   readOptionalFile,
   type ConfigFile,
 } from "./configFile.ts";
+import { findJaasFiles, listCredentialFiles } from "./credentialFiles.ts";
+import { assertNoTemplate, checkConfluentLogs, warnAboutAnonymousVolumes } from "./confluentChecks.ts";
 import {
   findImageOfDataDir,
   findOtherLocations,
   hasData,
+  hasEpoch,
   hasLogs,
   hasOnlyCompleteLogs,
-  hasSnapshots,
   selectLocation,
   type ContainerFiles,
   type DataLocation,
@@ -58,6 +60,8 @@ export interface StartPlan {
   readonly files: readonly PlannedFile[];
   /** The user that runs the server if the container starts as root. */
   readonly user: { readonly uid: number; readonly gid: number };
+  /** The files for which the server stays root if `user` cannot read them. */
+  readonly credentialFiles: readonly string[];
   /** The variables to export. An undefined value unsets the variable. */
   readonly exports: Environment;
   readonly warnings: readonly string[];
@@ -82,13 +86,15 @@ const bitnamiUser = { uid: 1001, gid: 0 };
 
 /** Decides how to start a container, without changing any file. Throws ZabraError if it must not start. */
 export function planStart(env: Environment, containerFiles: ContainerFiles): StartPlan {
+  assertNoTemplate(containerFiles);
   const container = inspectContainer(new Variables(env), containerFiles);
   const { variables, images, list, location, configFile } = container;
   const translation = translateVariables(variables, images, list);
   const { id, files: idFiles } = planServerId(container, translation);
-  const files = [...idFiles, ...planConfigFiles(container, translation, id)];
+  const markers = configFile?.image === "official" ? [] : checkConfluentLogs(location, variables);
+  const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
   const logDir = variables.get("ZOO_LOG_DIR") ?? join(containerFiles.root, "logs");
-  const flags = buildImageFlags(variables);
+  const flags = buildImageFlags(variables, isWurstmeister(container) ? "127.0.0.1" : "0.0.0.0");
   const jaasFile = files.find(({ isSecret }) => isSecret === true);
   if (jaasFile !== undefined) flags.push(formatJaasOption(jaasFile.path));
   const optionVariables = selectOptionVariables(variables, images);
@@ -115,7 +121,22 @@ export function planStart(env: Environment, containerFiles: ContainerFiles): Sta
     ZOO_SUPER_PASSWORD_FILE: undefined,
   };
   const dirs = [...new Set([location.dataDir, location.dataLogDir, logDir])];
-  return { dirs, files, user: selectUser(container, containerFiles), exports, warnings: variables.warnings };
+  // With `user: root`, only the official image changes to another user.
+  const credentialFiles =
+    images.length > 0 || isWurstmeister(container)
+      ? listCredentialFiles(variables, configFile?.valueByKey ?? collectValues(translation))
+      : [];
+  const user = selectUser(container, containerFiles);
+  return { dirs, files, user, credentialFiles, exports, warnings: variables.warnings };
+}
+
+/** Returns true if the paths are wurstmeister's. That image runs ZooKeeper 3.4, which has no AdminServer. */
+function isWurstmeister({ images, location, configFile }: Container): boolean {
+  return images.length === 0 && (configFile ?? location).image === "wurstmeister";
+}
+
+function planEmptyFile(path: string): PlannedFile {
+  return { path, contents: Buffer.alloc(0) };
 }
 
 function detectImages(variables: Variables): ImageName[] {
@@ -152,7 +173,7 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
       configured === null ? candidates : [configured, ...candidates],
       variables.warnings,
     );
-    warnAboutMissingLogs(location, variables.warnings);
+    if (!hasData(location.dataDir)) warnAboutAnonymousVolumes(files, variables.warnings);
   } else if (configured !== null) {
     const image = findImageOfDataDir(files, configured.dataDir);
     if (image !== null) location = { ...configured, image };
@@ -166,12 +187,17 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
   return { variables, images, image, confDir, configFile, list, location, addressTemplate };
 }
 
-function warnAboutMissingLogs({ image, dataDir, dataLogDir }: DataLocation, warnings: string[]): void {
-  if (image === "Confluent" && dataDir === dataLogDir && hasSnapshots(dataDir) && !hasLogs(dataDir))
-    warnings.push(
-      `${dataDir} contains no transaction logs, so any writes after its last snapshot are missing; if the ` +
-        "previous container had an anonymous volume at /var/lib/zookeeper/log, mount that volume",
-    );
+/**
+ * Returns the steps that turn separate servers into an ensemble. Every member gets a copy, because emptied
+ * members could form a quorum first, and their leader would then overwrite the remaining data.
+ */
+function formatMergeHint(lastStep: string): string {
+  return (
+    "if the containers ran as separate servers, their data cannot be merged. Stop all members, back up their " +
+    "data, and choose the data to keep. Replace the version-2 directories of every other member with copies " +
+    `of that data, and ${lastStep}. Start no member before all have the same data, because empty members ` +
+    "can form a quorum and discard it. Then check your znodes on each member with zkCli.sh"
+  );
 }
 
 /** Returns the server ID, and the myid file if it must be written. */
@@ -193,6 +219,21 @@ function planServerId(
       "ZOOKEEPER_SERVERS requires ZOOKEEPER_SERVER_ID",
       "set it to this server's position in the list, starting at 1",
     );
+  const isStandaloneData = isEnsemble && hasLogs(location.dataLogDir) && !hasEpoch(location.dataDir);
+  if (isStandaloneData && list !== null && configFile === null) {
+    const reason = `${list.variable} lists an ensemble, but ${location.dataDir} contains the data of a standalone server`;
+    const separateHint = `To keep the servers separate instead, remove ${list.variable}`;
+    // The official image and earlier releases always write myid.
+    if (location.image === "wurstmeister" && storedId === undefined)
+      throw new ZabraError(
+        `${reason}, because wurstmeister's image ignores that variable`,
+        `${formatMergeHint(`write each member's ID to its ${path}`)}. ${separateHint}`,
+      );
+    // An earlier release read ZOO_MY_ID, but ignored Confluent's list. Server 1 alone is not a quorum.
+    const isEarlierRelease = location.image === "official" && list.image === "Confluent";
+    if (isEarlierRelease && requested?.variable === "ZOO_MY_ID" && (storedId ?? "1") !== "1")
+      throw new ZabraError(reason, `${formatMergeHint(`delete each member's ${path}`)}. ${separateHint}`);
+  }
   // As in the official image, ZOO_MY_ID never replaces the file. The server warns if they differ.
   if (requested === null || requested.variable === "ZOO_MY_ID" || addressTemplate !== undefined)
     return storedId === undefined ? write(variables.peek("ZOO_MY_ID") ?? "1") : { id: storedId, files: [] };
@@ -203,8 +244,7 @@ function planServerId(
   if (isEnsemble && configFile?.image !== "official")
     throw new ZabraError(
       `${requested.variable} is ${requested.id}, but ${location.dataDir} contains the data of server ${storedId}`,
-      "if the containers ran as separate servers, their data cannot be merged: back up the data, and keep it " +
-        `on only one member. To use this data as server ${requested.id}, delete ${path}`,
+      formatMergeHint(`delete each member's ${path}`),
     );
   variables.warnings.push(`ignoring ${requested.variable}, because ${path} contains ${storedId}`);
   return { id: storedId, files: [] };
@@ -216,14 +256,17 @@ function planConfigFiles(container: Container, translation: Translation, id: str
   if (configFile !== null) {
     reportOverriddenVariables(translation, configFile, variables.warnings);
     if (configFile.image === "official") return planJaasFiles(confDir, translation.jaasText);
+    const scripts = ["zookeeper-env.sh", "java.env"].flatMap((name) => {
+      const source = join(dirname(configFile.path), name);
+      const text = readOptionalFile(source);
+      return text === null ? [] : [{ name, source, text }];
+    });
+    // Bitnami's image generates no JAAS file for a mounted zoo.cfg, so the user's own file takes precedence.
+    const hasOwnJaasFile = findJaasFiles(variables, ...scripts.map(({ text }) => text)).length > 0;
     return [
       { path, contents: Buffer.from(markRegenerable(formatCopiedFile(configFile, location)), "latin1") },
-      ...["zookeeper-env.sh", "java.env"].flatMap((name) => {
-        const source = join(dirname(configFile.path), name);
-        return readOptionalFile(source) === null
-          ? []
-          : planScript(join(confDir, name), `. ${quoteShellArg(source)}`);
-      }),
+      ...planJaasFiles(confDir, hasOwnJaasFile ? "" : translation.jaasText),
+      ...scripts.flatMap(({ name, source }) => planScript(join(confDir, name), `. ${quoteShellArg(source)}`)),
     ];
   }
   const { draft } = translation;
@@ -244,11 +287,7 @@ function planConfigFiles(container: Container, translation: Translation, id: str
     image === "official" && images.length === 0
       ? Buffer.from(text)
       : Buffer.from(markRegenerable(Buffer.from(text).toString("latin1")), "latin1");
-  return [
-    ...markers.map((marker) => ({ path: marker, contents: Buffer.alloc(0) })),
-    { path, contents },
-    ...planJaasFiles(confDir, translation.jaasText),
-  ];
+  return [...markers.map(planEmptyFile), { path, contents }, ...planJaasFiles(confDir, translation.jaasText)];
 }
 
 function formatJaasOption(path: string): string {
@@ -294,15 +333,33 @@ function buildDefaultOptions(
   return options;
 }
 
+function findOwner(path: string): number | undefined {
+  try {
+    return statSync(path).uid;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Keeps Bitnami's user ID, so that its mounted secrets stay readable and a rollback can write the data. */
-function selectUser({ images, location }: Container, { root }: ContainerFiles): StartPlan["user"] {
+function selectUser(
+  { images, location, configFile }: Container,
+  { root }: ContainerFiles,
+): StartPlan["user"] {
   // A derived image can give the user zookeeper other IDs.
   const [, uid = 1000, gid = 1000] =
     /^zookeeper:[^:]*:(\d+):(\d+)/m.exec(readOptionalFile(join(root, "etc/passwd")) ?? "") ?? [];
   const zookeeperUser = { uid: Number(uid), gid: Number(gid) };
-  const dataOwner = statSync(join(location.dataDir, "version-2"), { throwIfNoEntry: false })?.uid;
+  // The entry point does not change the owner of a dataDir that only /conf/zoo.cfg names.
+  const configured = configFile?.image === "official" ? getConfiguredLocation(configFile) : null;
+  const { dataDir } = configured ?? location;
+  const dataOwner = findOwner(join(dataDir, "version-2"));
+  const canUseBitnamiUser =
+    configured === null
+      ? dataOwner !== zookeeperUser.uid
+      : (dataOwner ?? findOwner(dataDir)) === bitnamiUser.uid;
   const isBitnami =
     location.image === "Bitnami" ||
-    (location.image === "official" && images.join() === "Bitnami" && dataOwner !== zookeeperUser.uid);
+    (location.image === "official" && images.join() === "Bitnami" && canUseBitnamiUser);
   return isBitnami ? bitnamiUser : zookeeperUser;
 }

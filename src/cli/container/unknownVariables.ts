@@ -7,6 +7,9 @@ const imagePrefix = /^(ZOO_|ZOOKEEPER_|KAFKA_JMX_|BITNAMI_)/;
 /** Variables that the server or its scripts read, or that the server reports by itself. */
 const serverVariable = /^ZOO_(MY_ID|HEAP_SIZE|LOG_FILE|NOEXEC|DATADIR_AUTOCREATE_DISABLE)$/;
 
+/** Prefixes that only Bitnami's image uses, so that even a misspelled variable identifies the image. */
+const bitnamiPrefix = /^ZOO_(TLS|ENABLE)_/;
+
 const securityWord = /_(SSL|TLS|SASL|AUTH\w*|SECUR\w+|KERBEROS|ACL)(_|$)/;
 
 /**
@@ -27,7 +30,7 @@ export function reportUnknownVariables(variables: Variables, images: readonly Im
   );
   const securityNames = names.filter(
     (name) =>
-      images.includes(name.startsWith("ZOO_") ? "Bitnami" : "Confluent") &&
+      (bitnamiPrefix.test(name) || images.includes(name.startsWith("ZOO_") ? "Bitnami" : "Confluent")) &&
       name.startsWith("ZOO") &&
       securityWord.test(name) &&
       !harmlessSecurityVariable.test(name) &&

@@ -100,9 +100,9 @@ export function formatCopiedFile({ text, valueByKey }: ConfigFile, location: Dat
 }
 
 /**
- * Reports the variables that a supplied zoo.cfg overrides. The official image and Bitnami's image ignore
- * their own variables in that case. Throws if the file lacks the security or members that the variables of
- * another image request, because that image would not have read the file.
+ * Reports the variables that a supplied zoo.cfg overrides. Throws if the file lacks the security that the
+ * variables request. Also throws if /conf/zoo.cfg lacks the members that the variables of another image
+ * request, because that image would not have read the file.
  */
 export function reportOverriddenVariables(
   { draft }: Translation,
@@ -115,7 +115,8 @@ export function reportOverriddenVariables(
     if (Object.hasOwn(officialSettings, variable)) continue;
     const isMember = key.startsWith("server.");
     const isMissing = !file.valueByKey.has(key) && !(isMember && file.valueByKey.has("dynamicConfigFile"));
-    if (file.image === "official" && isMissing && !isOff(value) && (isMember || securityKey.test(key)))
+    const isRequired = isMember ? file.image === "official" : securityKey.test(key);
+    if (isRequired && isMissing && !isOff(value))
       throw new ZabraError(
         `${variable} requires ${key}, but ${file.path} already exists and lacks that setting`,
         "add the setting to the file, remove the file so that it is generated, or remove the variable",

@@ -1,6 +1,15 @@
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -38,6 +47,52 @@ describe("the Docker image entrypoint", () => {
     expect([status, stderr.replace(/^Using config: .*\n/, "")]).to.deep.equal([0, expectedStderr]);
     return stdout;
   }
+
+  describe("as root", () => {
+    const withoutCapabilities = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"];
+
+    before(function () {
+      // Only root with CAP_SETPCAP can drop capabilities.
+      if (process.getuid?.() !== 0 || spawnSync("setpriv", ["--bounding-set=-all", "true"]).status !== 0)
+        this.skip();
+    });
+
+    /** Starts a zkServer.sh that prints its user ID, and returns all output. */
+    function startServer(envVars: Record<string, string>, prefix: readonly string[] = []): string {
+      chmodSync(dir, 0o755);
+      writeFileSync(join(dir, "zkServer.sh"), '#!/bin/sh\necho "uid $(id -u)"\n', { mode: 0o755 });
+      const env = {
+        PATH: `${dir}:${process.env["PATH"]}`,
+        ZOO_CONF_DIR: join(dir, "conf"),
+        ZOO_DATA_DIR: join(dir, "data"),
+        ZOO_DATA_LOG_DIR: join(dir, "data"),
+        ZOO_LOG_DIR: join(dir, "logs"),
+        ...envVars,
+      };
+      const [command, ...args] = [...prefix, entryPointPath, "zkServer.sh"];
+      const { stdout, stderr } = spawnSync(command, args, { env, encoding: "utf8" });
+      return stderr + stdout;
+    }
+
+    it("stays root only if the server's user cannot read the JAAS file", () => {
+      const file = join(dir, "jaas.conf");
+      writeFileSync(file, "", { mode: 0o600 });
+      const env = { ALLOW_ANONYMOUS_LOGIN: "yes", JVMFLAGS: `-Djava.security.auth.login.config=${file}` };
+      expect(startServer(env)).to.match(/runs as root, because user 1001 cannot read .*\nuid 0\n$/);
+      chmodSync(file, 0o644);
+      expect(startServer(env)).to.equal("uid 1001\n");
+    });
+
+    it("stays root without the capabilities to change the user", () => {
+      expect(startServer({}, withoutCapabilities)).to.match(/^warning: .*capabilities.*\nuid 0\n$/);
+    });
+
+    it("names the user to set if root cannot write the data without its capabilities", () => {
+      mkdirSync(join(dir, "data/version-2"), { recursive: true, mode: 0o755 });
+      chownSync(join(dir, "data/version-2"), 1000, 1000);
+      expect(startServer({}, withoutCapabilities)).to.match(/capabilities were dropped; add user: "1000"/);
+    });
+  });
 
   it("writes the same default configuration as the official ZooKeeper image", () => {
     runEntryPoint();

@@ -95,6 +95,11 @@ describe("the container start plan", () => {
     [{ ZOO_SERVERS: officialList }, { clientPort: "2181", "server.3": "c:1:2", initLimit: "5" }],
     [{ ZOOKEEPER_CLIENT_PORT: "32181" }, { clientPort: "32181", tickTime: "3000" }],
     [{ ...confluent, ZOOKEEPER_SERVER_ID: "3", ZOOKEEPER_SERVERS: "a:1:2" }, { clientPort: "2181" }],
+    [{ ZOO_MY_ID: "1", ZOOKEEPER_SERVERS: "server.1=x:2888:3888;2181" }, { clientPort: "2181" }],
+    [
+      { ZOO_MY_ID: "1", ZOOKEEPER_SERVERS: "server.1=a:1:2;2181 server.2=b:1:2;0.0.0.0:2182;server.3=c:1:2" },
+      { "server.1": "a:1:2;2181", "server.2": "b:1:2;0.0.0.0:2182", "server.3": "c:1:2" },
+    ],
     [confluentMember, { "server.2": "b:1:2", initLimit: "10" }],
     [{ ...confluent, KAFKA_OPTS: "-Dzookeeper.4lw.commands.whitelist=*" }, { "4lw.commands.whitelist": "*" }],
     [{ JVMFLAGS: "-Dzookeeper.4lw.commands.whitelist=wchs" }, { "4lw.commands.whitelist": "wchs" }],
@@ -141,7 +146,7 @@ describe("the container start plan", () => {
       /ignoring ZOOKEEPER_SERVERS, ZOOKEEPER_TLS/,
     ],
     [{ ZOO_SERVERS: "server.1=a:1:2;2181", ZOO_PORT: "2182" }, /ignoring ZOO_PORT, because server.1/],
-    [{ ZOO_ENABLE_AUTH: "yes" }, /anonymous clients have full access/],
+    [{ ZOO_ENABLE_AUTH: "yes" }, /anonymous clients can connect/],
     [{ ZOO_TLS_CLIENT_KEYSTORE_FILE: "/a" }, /ZOO_TLS_CLIENT_ENABLE is not set/],
     [{ LOG_LEVEL: "verbose" }, /ignoring LOG_LEVEL/],
   ];
@@ -163,6 +168,13 @@ describe("the container start plan", () => {
     [{ ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "a,b", ZOO_SERVER_PASSWORDS: "x" }, /different lengths/],
     [{ ZOO_ENABLE_QUORUM_AUTH: "yes" }, /requires ZOO_QUORUM_LEARNER_USER/],
     [{ ZOO_SERVER_PASSWORDS_FILE: "/missing" }, /ZOO_SERVER_PASSWORDS_FILE: cannot read/],
+    [{ ZOO_TLS_CLIENT_ENABLED: "yes" }, /ZOO_TLS_CLIENT_ENABLED: unknown security/],
+    [{ ZOO_ENABLE_AUTH: "yes", ALLOW_ANONYMOUS_LOGIN: "no" }, /there are no users/],
+    [
+      { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USER: "u", ZOO_SERVER_PASSWORD: "p" },
+      /instead of ZOO_SERVER_USER,/,
+    ],
+    [{ ZOO_ENABLE_AUHT: "yes", ZOO_SERVER_USERS: "u", ZOO_SERVER_PASSWORDS: "p" }, /is not enabled/],
     [{ ALLOW_ANONYMOUS_LOGIN: "no" }, /authentication is not enabled/],
   ];
   for (const [env, pattern] of rejectedStarts)
@@ -281,6 +293,96 @@ describe("the container start plan", () => {
       /ZOOKEEPER_SERVER_ID is 2, but \S+ contains the data of server 1/,
     );
     expect(getDirs(start({ ...confluent, ZOOKEEPER_SERVER_ID: "2" }))).to.deep.equal(["/data", "/datalog"]);
+  });
+
+  it("rejects Confluent's snapshots without their logs until the user accepts the loss", () => {
+    mount("/var/lib/zookeeper/data");
+    write("/var/lib/zookeeper/data/version-2/snapshot.0");
+    expect(() => start(confluent)).to.throw(/docker cp .*docker volume ls .*ZABRA_ACCEPT_MISSING_LOGS=true/);
+    start({ ...confluent, ZABRA_ACCEPT_MISSING_LOGS: "true" });
+    expect(start(confluent).plan.warnings).to.deep.equal([]);
+  });
+
+  it("restarts on its own snapshot without logs in Confluent's data directory", () => {
+    mount("/var/lib/zookeeper/data");
+    start(confluent);
+    write("/var/lib/zookeeper/data/version-2/snapshot.0");
+    expect(start(confluent).plan.warnings).to.deep.equal([]);
+  });
+
+  it("warns about a volume with only the mount points of Confluent's anonymous volumes", () => {
+    mount("/var/lib/zookeeper");
+    for (const name of ["data", "log"]) mkdirSync(join(root, "var/lib/zookeeper", name));
+    expect(start(confluent).plan.warnings.join()).to.match(/old data is in the anonymous volumes/);
+    expect(start(confluent).plan.warnings).to.deep.equal([]);
+  });
+
+  it("rejects Confluent's configuration template", () => {
+    write("/etc/confluent/docker/zookeeper.properties.template", "sessionRequireClientSASLAuth=true\n");
+    expect(() => start(confluent)).to.throw(/cannot apply templates.*ZOO_CFG_EXTRA/);
+  });
+
+  it("advises copying the data to every member before any member starts", () => {
+    writeData("/data", "/datalog");
+    write("/data/myid", "1\n");
+    expect(() => start(confluentMember)).to.throw(/Start no member before all have the same data.*check/);
+  });
+
+  it("does not merge separate servers that an earlier release numbered with ZOO_MY_ID", () => {
+    writeData("/data", "/datalog");
+    const myid = write("/data/myid", "2\n");
+    const env = { ...confluentMember, ZOOKEEPER_SERVER_ID: "", ZOO_MY_ID: "2" };
+    expect(() => start(env)).to.throw(/data of a standalone server/);
+    rmSync(myid);
+    expect(start(env).config.ensemble?.sid).to.equal(2n);
+  });
+
+  it("does not merge wurstmeister's standalone servers until the user writes myid", () => {
+    mount("/opt/zookeeper-3.4.13/data");
+    writeData("/opt/zookeeper-3.4.13/data");
+    const env = { ZOO_MY_ID: "2", ZOO_SERVERS: officialList };
+    expect(() => start(env)).to.throw(/wurstmeister's image ignores that variable/);
+    write("/opt/zookeeper-3.4.13/data/myid", "2\n");
+    expect(start(env).config.ensemble?.sid).to.equal(2n);
+  });
+
+  it("grows a standalone server of the official image into an ensemble", () => {
+    writeData("/data", "/datalog");
+    write("/data/myid", "2\n");
+    expect(start({ ZOO_MY_ID: "2", ZOO_SERVERS: officialList }).config.ensemble?.sid).to.equal(2n);
+  });
+
+  it("binds the AdminServer to the loopback only for wurstmeister's image", () => {
+    mount("/tmp/zookeeper");
+    expect(start({}).getValue("admin.serverAddress")).to.equal("127.0.0.1");
+    write("/conf/zoo.cfg", `dataDir=${root}/tmp/zookeeper\nclientPort=2181\n`);
+    expect(start({}).getValue("admin.serverAddress")).to.equal("0.0.0.0");
+  });
+
+  it("keeps user 1000 for the dataDir in /conf/zoo.cfg despite a Bitnami variable", () => {
+    write("/conf/zoo.cfg", `dataDir=${root}/zkdata\nclientPort=2181\n`);
+    expect(start(bitnami).plan.user.uid).to.equal(1000);
+  });
+
+  it("enables SASL with the user's own JAAS file, and requires it if anonymous clients are forbidden", () => {
+    const jaasFile = write(
+      "jaas.conf",
+      'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="b"; };',
+    );
+    const env = { ZOO_ENABLE_AUTH: "yes", JVMFLAGS: `-Djava.security.auth.login.config=${jaasFile}` };
+    expect(start(env).getValue("authProvider.1")).to.match(/SASLAuthenticationProvider$/);
+    expect(start({ ...env, ALLOW_ANONYMOUS_LOGIN: "no" }).getValue("sessionRequireClientSASLAuth")).to.equal(
+      "true",
+    );
+  });
+
+  it("applies Bitnami's users to a mounted zoo.cfg only if the file requires SASL", () => {
+    const env = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "u", ZOO_SERVER_PASSWORDS: "p" };
+    const provider = "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n";
+    const path = write("/opt/bitnami/zookeeper/conf/zoo.cfg", provider);
+    expect(() => start(env)).to.throw(/ZOO_ENABLE_AUTH requires sessionRequireClientSASLAuth/);
+    write(path, `${provider}sessionRequireClientSASLAuth=true\nfips-mode=false\n`);
+    expect(start(env).plan.exports["SERVER_JVMFLAGS"]).to.contain("zoo_jaas.conf");
   });
 
   for (const [logName, isTrusted] of [

@@ -1,0 +1,42 @@
+import { readOptionalFile } from "./configFile.ts";
+import { CONFLUENT_OPTION_VARIABLES } from "./settingTables.ts";
+import { unquote, type Variables } from "./variables.ts";
+
+const storeKey = /^(zookeeper\.)?ssl\..*Store\.(location|passwordPath)$/;
+
+/** Returns the values of the matching system properties in the variables and in shell scripts. */
+function findProperties(key: RegExp, variables: Variables, scripts: readonly string[] = []): string[] {
+  const names = ["SERVER_JVMFLAGS", "JVMFLAGS", ...CONFLUENT_OPTION_VARIABLES];
+  const text = [...names.map((name) => variables.peek(name) ?? ""), ...scripts].join(" ");
+  return [...text.matchAll(/-D([\w.]+)=["']?([^\s"']+)/g)].flatMap(([, name, value]) =>
+    key.test(name) ? [value] : [],
+  );
+}
+
+/** Returns the JAAS files that the user configured. */
+export function findJaasFiles(variables: Variables, ...scripts: readonly string[]): string[] {
+  return findProperties(/^java\.security\.auth\.login\.config$/, variables, scripts);
+}
+
+/** Returns the configured JAAS files, keytabs, key stores and trust stores. */
+export function listCredentialFiles(variables: Variables, settings: ReadonlyMap<string, string>): string[] {
+  const jaasFiles = findJaasFiles(variables);
+  return [
+    ...jaasFiles,
+    ...jaasFiles.flatMap(listKeytabs),
+    ...findProperties(storeKey, variables),
+    ...[...settings].flatMap(([key, value]) => (storeKey.test(key) ? [unquote(value)] : [])),
+  ];
+}
+
+function listKeytabs(jaasFile: string): string[] {
+  try {
+    return Array.from(
+      (readOptionalFile(jaasFile) ?? "").matchAll(/\bkeyTab\s*=\s*"([^"]+)"/g),
+      ([, path]) => path,
+    );
+  } catch {
+    // The server reports an unreadable JAAS file.
+    return [];
+  }
+}
