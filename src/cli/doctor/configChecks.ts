@@ -308,7 +308,15 @@ function parseDataLocation(file: string, args: string): DataLocation | null {
     const dataDir = getValue("dataDir");
     if (dataDir === undefined || dataDir === "") return null;
     const location = getLocationFromPath(dataDir, getValue("dataLogDir"));
-    return { ...location, doctorArgs: args, serverArgs: args, ...buildSuggestedCommands(entries) };
+    const hasPeers = entries.filter(({ key }) => key.startsWith("server.")).length > 1;
+    return {
+      ...location,
+      isLogDirAssumed: false,
+      isMember: location.isMember || hasPeers,
+      doctorArgs: args,
+      serverArgs: args,
+      ...buildSuggestedCommands(entries),
+    };
   } catch {
     return null;
   }

@@ -15,6 +15,7 @@ import { ZabraError, type ZabraErrorCode } from "../../util/zabraError.ts";
 import { assertLogsPresent } from "../scaling/bootstrapEnsemble.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import {
+  checkAssumedLogDir,
   checkLayout,
   checkOwnership,
   checkReadability,
@@ -22,7 +23,7 @@ import {
   getSudoPrefix,
   listDir,
 } from "./directoryChecks.ts";
-import { createDeletedFilesFinding, hasDeletedFiles } from "./deletedFileChecks.ts";
+import { createDeletedFilesFinding, findMissingDirs, hasDeletedFiles } from "./deletedFileChecks.ts";
 import { checkDiskSpace, checkDiskWrites } from "./diskSpaceChecks.ts";
 import { dryRunStartup, type DryRunResult } from "./dryRunStartup.ts";
 import type { Remedy } from "./remedy.ts";
@@ -57,7 +58,14 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
     (await findDirectoryOwner(location.dataDir)) ??
     findDirectoryOwner(location.dataLogDir);
   const owner = await findOwner();
-  const diagnosis = await examineFiles(name, location, owner === null ? null : formatOwner(owner));
+  const lockOwner = owner === null ? null : formatOwner(owner);
+  const hasDeletedDir = owner?.storedZxid !== undefined && findMissingDirs(location).length > 0;
+  const soleFinding =
+    checkAssumedLogDir(location, owner?.hasSeparateLogDir) ??
+    (hasDeletedDir ? createDeletedFilesFinding(location) : null);
+  if (soleFinding !== null)
+    return { name, findings: [soleFinding], state: null, lockOwner, repair: null, dryRun: null };
+  const diagnosis = await examineFiles(name, location, lockOwner);
   if (!(await hasDeletedFiles(location, diagnosis, owner, findOwner))) return diagnosis;
   // The findings about an empty directory assume that no server has written to it.
   const otherFindings = diagnosis.dryRun === null ? [] : diagnosis.findings;

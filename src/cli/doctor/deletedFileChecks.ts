@@ -30,6 +30,10 @@ export async function hasDeletedFiles(
   );
 }
 
+export function findMissingDirs({ dirs }: DataLocation): string[] {
+  return [...new Set([dirs.snapshots, dirs.logs])].filter((dir) => !existsSync(dir));
+}
+
 export function createDeletedFilesFinding(location: DataLocation): Finding {
   const dirs = [...new Set([location.dirs.snapshots, location.dirs.logs])];
   return {
@@ -43,6 +47,6 @@ export function createDeletedFilesFinding(location: DataLocation): Finding {
       (location.isMember
         ? "after a crash, only the other members would have the writes in deleted files"
         : "a restart would lose the writes in deleted files"),
-    next: { type: "backUpAndRestart", location, missingDirs: dirs.filter((dir) => !existsSync(dir)) },
+    next: { type: "backUpAndRestart", location, missingDirs: findMissingDirs(location) },
   };
 }

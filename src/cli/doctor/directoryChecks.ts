@@ -50,7 +50,11 @@ export async function checkOwnership(
   checker: PermissionChecker = nodePermissionChecker,
 ): Promise<Finding[]> {
   if (process.platform === "win32") return [];
-  const owner = await checker.stat(dataDir);
+  const owner = await checker.stat(dataDir).catch((error: unknown) => {
+    if (getErrorCode(error) === "ENOENT") return null;
+    throw error;
+  });
+  if (owner === null) return [];
   const pathsDeniedToOwner: string[] = [];
   const pathsDeniedToCurrentUser: string[] = [];
   for (const dir of new Set([dirs.snapshots, dirs.logs])) {
@@ -128,6 +132,28 @@ export function getSudoPrefix({ dataDir }: Pick<DataLocation, "dataDir">): strin
     : `sudo -u '#${uid}' `;
 }
 
+/**
+ * Reports that only a dataDir was given, although the logs are elsewhere. Any other finding would then be
+ * wrong. Returns null if the logs may be in that directory.
+ *
+ * @param hasSeparateLogDir What the running server reports, if any.
+ */
+export function checkAssumedLogDir(
+  { dataDir, dirs, isLogDirAssumed }: DataLocation,
+  hasSeparateLogDir: boolean | undefined,
+): Finding | null {
+  const names = listDir(dirs.snapshots) ?? [];
+  if (isLogDirAssumed !== true || names.some((name) => parseLogName(name) !== null)) return null;
+  if (!(hasSeparateLogDir ?? names.includes(expectedDirectoryIdFileName))) return null;
+  return {
+    kind: "folder",
+    weight: "todo",
+    cause: `${dataDir} alone cannot be checked, because the server has a separate dataLogDir`,
+    loss: "unknown",
+    next: "run zabra doctor <zoo.cfg>, or add --logs <dataLogDir>",
+  };
+}
+
 /** Returns a shell command that creates `dir` with the same owner as the data directory. */
 export function formatMkdirCommand(dir: string, dataDir: string): string {
   const { uid, gid } = statSync(dataDir);
@@ -162,13 +188,9 @@ export function checkLayout(
     return zxid > max ? zxid : max;
   }, 0n);
   const hasLogs = logs.some((name) => parseLogName(name) !== null);
-  if (isLogDirAssumed === true && !hasLogs && snapshots.includes(expectedDirectoryIdFileName)) {
-    const cause = `the server has a separate dataLogDir, so the logs are not in ${dataDir}`;
-    const next = "run zabra doctor <zoo.cfg>, or add --logs <dataLogDir>, before you follow any other advice";
-    return { isEmpty: false, findings: [{ kind: "folder", weight: "todo", cause, loss: "none", next }] };
-  }
   // A running server creates its first log after a restore or a SNAP with the next write.
-  if (isRunning || hasLogs || latestSnapshotZxid === 0n) return { isEmpty: false, findings: [] };
+  if (isRunning || hasLogs || (latestSnapshotZxid === 0n && isLogDirAssumed !== true))
+    return { isEmpty: false, findings: [] };
   const hasSeparateLogDir = dataDir !== dataLogDir;
   // The dry run explains a member's replaced log directory.
   if (hasSeparateLogDir && snapshots.includes(expectedDirectoryIdFileName) && logs.length === 0)

@@ -26,6 +26,7 @@ export interface ExpectedFiles {
   readonly storedZxid?: string | undefined;
   /** The file name of the log that the server is writing. */
   readonly currentLog?: string | undefined;
+  readonly hasSeparateLogDir?: boolean | undefined;
 }
 
 /** A process that holds the lock on a data directory. */
@@ -43,11 +44,13 @@ function getProcessIdentity(): LockOwner {
 /** Parses a lock owner's response. Returns null for older Zabra releases, which send no identity. */
 function parseOwner(response: string | null): LockOwner | null {
   if (response === null || !response.startsWith("{")) return null;
-  const { pid, host, storedZxid, currentLog }: Partial<LockOwner> = JSON.parse(
+  const { pid, host, storedZxid, currentLog, hasSeparateLogDir }: Partial<LockOwner> = JSON.parse(
     response,
   ) as Partial<LockOwner>;
   if (typeof pid !== "number" || typeof host !== "string") return null;
-  return /^0x[\da-f]+$/.test(String(storedZxid)) ? { pid, host, storedZxid, currentLog } : { pid, host };
+  return /^0x[\da-f]+$/.test(String(storedZxid))
+    ? { pid, host, storedZxid, currentLog, hasSeparateLogDir }
+    : { pid, host };
 }
 
 /** Formats the owner for an error message. Returns an empty string if the owner is unknown. */

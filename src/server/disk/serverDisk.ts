@@ -114,6 +114,7 @@ export class ServerDisk implements StorageListener {
     this.#lock.getExpectedFiles = () => ({
       storedZxid: this.#getStoredZxid(),
       currentLog: this.#openLogs?.currentLogName,
+      hasSeparateLogDir: this.#config.dataLogDir !== this.#config.dataDir,
     });
   }
 

@@ -131,7 +131,7 @@ describe("zabra doctor during an incident", function () {
     expect((await runCli("shell", "--server", `127.0.0.1:${port}`, "ls", "/")).stdout).to.include("[a, ");
   });
 
-  it("first asks for the zoo.cfg if the data directory lacks the logs of a running member", async function () {
+  it("asks only for the zoo.cfg if the data directory lacks the logs of a running member", async function () {
     skipUnless(this, "linux");
     const settings = await getMemberSettings();
     const [member] = await Promise.all(
@@ -139,8 +139,30 @@ describe("zabra doctor during an incident", function () {
     );
     await createZnode(member, "/a");
     const steps = (await getProblems(member.dataDir)).map(({ next }) => next);
-    expect(steps[0]).to.match(/^(if zoo.cfg sets dataLogDir, run:|run) zabra doctor <zoo.cfg>/);
-    expect(steps.join()).to.include("--logs <dataLogDir>");
+    expect(steps).to.deep.equal(["run zabra doctor <zoo.cfg>, or add --logs <dataLogDir>"]);
+  });
+
+  it("asks for the log directory of a standalone server, whether it is running or not", async function () {
+    skipUnless(this, "linux");
+    const server = await start({ dataLogDir: `${dir}/logs` });
+    await createZnode(server, "/a");
+    const steps = (await getProblems(server.dataDir)).map(({ next }) => next);
+    expect(steps).to.deep.equal(["run zabra doctor <zoo.cfg>, or add --logs <dataLogDir>"]);
+    await server.process.stop();
+    expect(JSON.stringify(await runDoctor(server.dataDir))).to.include("if zoo.cfg sets dataLogDir");
+  });
+
+  it("reports the deleted dataDir of a server with a separate dataLogDir", async function () {
+    skipUnless(this, "linux");
+    const server = await start({ dataLogDir: `${dir}/logs` });
+    await createZnode(server, "/a");
+    for (const path of [`${server.dataDir}/version-2`, server.dataDir]) {
+      rmSync(path, { recursive: true });
+      const steps = (await getProblems(server.configFile)).map(({ next }) => next);
+      expect(steps.join()).to.match(/^as the server's user, run: mkdir -p \S+\/1\/version-2;/);
+    }
+    await server.process.stop("SIGKILL");
+    expect(await getProblems(server.configFile)).to.not.deep.equal([]);
   });
 
   it("reports the deleted logs of a running member", async function () {
