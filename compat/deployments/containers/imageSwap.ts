@@ -301,11 +301,23 @@ await checkSwap(
       /contains the data of a standalone server/,
     );
     for (const id of [2, 3]) cpSync(getDir(1), getDir(id), { recursive: true });
-    for (const id of [1, 2, 3]) writeFileSync(join(getDir(id), "myid"), `${id}\n`);
+    for (const id of [1, 2, 3]) {
+      writeFileSync(join(getDir(id), "myid"), `${id}\n`);
+      writeFileSync(join(getDir(id), "joinEnsemble"), "");
+    }
     await up("zoo3", getService(3));
     await expectZnode(await up("zoo2", getService(2)), "/retained");
     await expectZnode(await up("zoo1", getService(1)), "/retained");
   },
 );
+
+await checkSwap("wurstmeister: a read-only myid applies with and without a data volume", async () => {
+  const file = join(tempDir, "myid");
+  writeFileSync(file, "7\n");
+  const myidVolume = `${file}:/opt/zookeeper-3.4.13/data/myid:ro`;
+  await write(await up("zoo1", { volumes: [myidVolume, "w2:/opt/zookeeper-3.4.13/data"] }), "/written");
+  await write(await up("zoo1", { volumes: [myidVolume] }), "/written");
+  await expectHealthy("grep -x 7 /data/myid", "ls /datalog/version-2/log.*");
+});
 
 finishAndExit(tempDir);

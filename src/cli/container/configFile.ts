@@ -6,6 +6,8 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { isRegenerable } from "./configDraft.ts";
 import { listWurstmeisterDirs, type ContainerFiles, type DataLocation } from "./dataLocation.ts";
 import type { ImageName } from "./settingTables.ts";
+import { isOff } from "./variables.ts";
+import { securityKey } from "./zooCfg.ts";
 
 /** A zoo.cfg that the user supplied. */
 export interface ConfigFile {
@@ -41,34 +43,82 @@ function parseValues(text: string): Map<string, string> {
   }
 }
 
-/** Returns the zoo.cfg that the user supplied, or null. The file in `confDir` takes precedence. */
-export function findConfigFile(
-  files: ContainerFiles,
-  confDir: string,
-  warnings: string[],
-): ConfigFile | null {
+/** A file that the user supplied in the configuration directory of an image. */
+export type SuppliedFile = Omit<ConfigFile, "valueByKey">;
+
+/** Returns the supplied files with the given name, starting with the one in `confDir`. */
+export function findSuppliedFiles(files: ContainerFiles, confDir: string, name: string): SuppliedFile[] {
   const dirs: (readonly [ImageName, string])[] = [
     ["official", confDir],
     ["Bitnami", join(files.root, "opt/bitnami/zookeeper/conf")],
     ...listWurstmeisterDirs(files).map((dir) => ["wurstmeister", join(files.root, dir, "conf")] as const),
   ];
-  const [chosen = null, ...others] = dirs.flatMap(([image, dir]): ConfigFile[] => {
-    const path = join(dir, "zoo.cfg");
+  return dirs.flatMap(([image, dir]): SuppliedFile[] => {
+    const path = join(dir, name);
     // Outside a container, a file that is not mounted belongs to a ZooKeeper that is installed on the host.
     const isVisible =
       image === "official" ||
       confDir === join(files.root, "conf") ||
       files.mountPoints.some((mountPoint) => mountPoint === path || mountPoint === dir);
     const text = isVisible ? readOptionalFile(path) : null;
-    return text === null || isRegenerable(text) ? [] : [{ image, path, text, valueByKey: parseValues(text) }];
+    return text === null || isRegenerable(text) ? [] : [{ image, path, text }];
   });
-  for (const { path, text } of others)
-    if (chosen !== null && path !== chosen.path && text !== chosen.text) {
-      if (chosen.image !== "official")
-        throw new ZabraError(`found both ${chosen.path} and ${path}`, "mount only one of these files");
-      warnings.push(`ignoring ${path}, because ${chosen.path} exists`);
-    }
+}
+
+/** Returns a member or security setting of `ignored` that `chosen` lacks. */
+function findDroppedKey(chosen: ConfigFile, ignored: ConfigFile): string | undefined {
+  return [...ignored.valueByKey].find(([key, value]) => {
+    const isMissing = isOff(chosen.valueByKey.get(key) ?? "off");
+    if (/^(server\.|dynamicConfigFile$)/.test(key))
+      return isMissing && !chosen.valueByKey.has("dynamicConfigFile");
+    return securityKey.test(key) && isMissing && !isOff(value);
+  })?.[0];
+}
+
+/** Returns the zoo.cfg that the user supplied, or null. The file in `confDir` takes precedence. */
+export function findConfigFile(
+  files: ContainerFiles,
+  confDir: string,
+  warnings: string[],
+): ConfigFile | null {
+  const [chosen = null, ...others] = findSuppliedFiles(files, confDir, "zoo.cfg").map((file): ConfigFile => ({
+    ...file,
+    valueByKey: parseValues(file.text),
+  }));
+  for (const other of others) {
+    const { path, text } = other;
+    if (chosen === null || path === chosen.path || text === chosen.text) continue;
+    if (chosen.image !== "official")
+      throw new ZabraError(`found both ${chosen.path} and ${path}`, "mount only one of these files");
+    const key = findDroppedKey(chosen, other);
+    if (key !== undefined)
+      throw new ZabraError(
+        `${path} sets ${key}, but ${chosen.path} takes precedence and lacks that setting`,
+        `an earlier start can have generated ${chosen.path}. Re-create the container with only one of the ` +
+          `files mounted, or copy your settings to ${chosen.path}, for example with docker cp`,
+      );
+    warnings.push(`ignoring ${path}, because ${chosen.path} exists`);
+  }
   return chosen;
+}
+
+/** Returns the start scripts in the other images' directories. Throws if security options would be lost. */
+export function findScripts(files: ContainerFiles, confDir: string, warnings: string[]): SuppliedFile[] {
+  return ["zookeeper-env.sh", "java.env"].flatMap((name) => {
+    const scripts = findSuppliedFiles(files, confDir, name);
+    const own = scripts.find(({ image }) => image === "official");
+    if (own === undefined) return scripts;
+    for (const { path, text } of scripts) {
+      if (text === own.text || own.text.includes(path)) continue;
+      if (/-D\S*(auth|sasl|ssl)/i.test(text))
+        throw new ZabraError(
+          `${path} sets security options, but ${own.path} takes precedence`,
+          "merge the two files, and mount only one",
+        );
+      warnings.push(`ignoring ${path}, because ${own.path} exists`);
+    }
+    return [];
+  });
 }
 
 /** Returns the directories in a file. As in the original images, they are relative to the installation. */

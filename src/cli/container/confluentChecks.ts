@@ -15,17 +15,18 @@ export function assertNoTemplate({ root }: ContainerFiles): void {
 }
 
 /**
- * Throws if Confluent's data directory is the only volume, and its logs stayed behind in an anonymous volume.
- * Returns the marker files to create. A server that had no clients also leaves a snapshot without logs, so
- * only the marker shows that the logs were never stored anywhere else.
+ * Throws if Confluent's logs stayed behind in an anonymous volume. Returns the marker files to create. A server
+ * that had no clients also leaves a snapshot without logs, so only version-2 in a separate log directory, or
+ * else the marker, shows that the logs were never stored anywhere else.
  */
 export function checkConfluentLogs(
   { image, dataDir, dataLogDir }: DataLocation,
   variables: Variables,
 ): string[] {
   // Confluent's image does not read ZOO_DATA_DIR, so that variable was set for Zabra.
-  if (image !== "Confluent" || dataDir !== dataLogDir || variables.peek("ZOO_DATA_DIR") === dataDir)
-    return [];
+  if (image !== "Confluent" || variables.peek("ZOO_DATA_DIR") === dataDir) return [];
+  const hasLogDir = dataDir !== dataLogDir;
+  if (hasLogDir && existsSync(join(dataLogDir, "version-2"))) return [];
   const marker = join(dataDir, "logsInDataDir");
   if (existsSync(marker)) return [];
   if (hasSnapshots(dataDir) && !hasLogs(dataDir) && variables.getFlag("ZABRA_ACCEPT_MISSING_LOGS") !== true)
@@ -37,7 +38,7 @@ export function checkConfluentLogs(
         "`docker volume ls --filter dangling=true`, and mount that volume there. To start without those " +
         "writes, set ZABRA_ACCEPT_MISSING_LOGS=true",
     );
-  return [marker];
+  return hasLogDir ? [] : [marker];
 }
 
 /** Warns if a volume contains nothing but the mount points of Confluent's anonymous volumes. */

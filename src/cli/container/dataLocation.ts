@@ -1,4 +1,4 @@
-import { readdirSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -65,6 +65,28 @@ function listImagePaths(files: ContainerFiles): ImagePaths[] {
   ];
 }
 
+const isWithin = (path: string, dir: string): boolean => `${path}/`.startsWith(`${dir}/`);
+
+/** Returns true if the data in `dir` outlives the container. A mounted file, such as myid, is no volume. */
+function isOnVolume({ root, mountPoints }: ContainerFiles, dir: string): boolean {
+  return mountPoints.some((path) => path !== root && isWithin(join(dir, "version-2"), path));
+}
+
+/** Returns true if anything is mounted in a versioned installation directory of wurstmeister's image. */
+export function hasWurstmeisterMount({ root, mountPoints }: ContainerFiles): boolean {
+  return mountPoints.some((path) => path.startsWith(join(root, "opt/zookeeper-3.4.")));
+}
+
+/** Returns the part of a location that is on a volume or already in use, or null if there is none. */
+export function restrictToVolumes(files: ContainerFiles, location: DataLocation): DataLocation | null {
+  const { image, dataDir, dataLogDir } = location;
+  if (!isOnVolume(files, dataDir) && !hasData(dataDir))
+    return hasLogs(dataLogDir) ? { image, dataDir: dataLogDir, dataLogDir } : null;
+  return isOnVolume(files, dataLogDir) || hasLogs(dataLogDir)
+    ? location
+    : { ...location, dataLogDir: dataDir };
+}
+
 /** Returns the image that uses a data directory by default, or null. */
 export function findImageOfDataDir(files: ContainerFiles, dir: string): ImageName | null {
   return (
@@ -101,18 +123,18 @@ export function findOtherLocations(
   images: readonly ImageName[],
   official: DataLocation,
 ): DataLocation[] {
-  const isWithin = (path: string, dir: string): boolean => `${path}/`.startsWith(`${dir}/`);
   const locations = listImagePaths(files).flatMap((paths): DataLocation[] => {
     const { image } = paths;
     const mountPoints = files.mountPoints.filter((path) => isWithin(path, join(files.root, paths.baseDir)));
     const usedDirs = [paths.dataDir, paths.dataLogDir ?? paths.dataDir]
       .map((dir) => join(files.root, dir))
       .filter(
-        (dir) =>
-          mountPoints.some((path) => isWithin(dir, path) || isWithin(path, dir)) ||
-          (images.includes(image) && hasData(dir)),
+        (dir) => isOnVolume({ ...files, mountPoints }, dir) || (images.includes(image) && hasData(dir)),
       );
     if (usedDirs.length === 0) return [];
+    // An empty log volume alone does not show that the container was written for this image.
+    const hasOnlyLogDir = usedDirs[0] !== join(files.root, paths.dataDir);
+    if (hasOnlyLogDir && !images.includes(image) && !hasData(usedDirs[0])) return [];
     // If only one of two directories is a volume, it stores both the snapshots and the logs.
     const [dataDir, imageLogDir = dataDir] = usedDirs;
     // Bitnami also reads ZOO_DATA_LOG_DIR, which Zabra's image always sets.
@@ -127,6 +149,21 @@ export function findOtherLocations(
   return locations.toSorted((a, b) => getRank(a) - getRank(b));
 }
 
+function formatLastWrite(locations: readonly DataLocation[]): string {
+  const timesMs = locations
+    .flatMap(({ dataDir, dataLogDir }) => [dataDir, dataLogDir])
+    .flatMap((dir) => listDataFiles(dir).map((name) => join(dir, "version-2", name)))
+    .map((path) => {
+      try {
+        return statSync(path).mtimeMs;
+      } catch {
+        return 0;
+      }
+    });
+  const lastMs = timesMs.reduce((a, b) => Math.max(a, b), 0);
+  return lastMs === 0 ? "an unknown time" : new Date(lastMs).toISOString();
+}
+
 /**
  * Returns the candidate that contains data, or the first candidate if all are empty. Throws if several
  * contain data.
@@ -137,12 +174,18 @@ export function selectLocation(candidates: readonly DataLocation[], warnings: st
     candidates.some(({ dataDir, dataLogDir }) => dataDir !== dir && dataLogDir === dir && hasData(dataDir));
   const withData = candidates.filter(({ dataDir }) => hasData(dataDir) && !isLogDir(dataDir));
   const dirsWithData = [...new Set(withData.map(({ dataDir }) => resolve(dataDir)))];
-  if (dirsWithData.length > 1)
+  if (dirsWithData.length > 1) {
+    const lastWrites = dirsWithData.map(
+      (dir) =>
+        `${dir} was last written at ${formatLastWrite(withData.filter(({ dataDir }) => resolve(dataDir) === dir))}`,
+    );
     throw new ZabraError(
       `found ZooKeeper data in ${dirsWithData.join(" and in ")}, and cannot tell which data to serve`,
-      "remove the volumes with the obsolete data from this container, or rename their version-2 directories. " +
-        "To detach anonymous volumes, run docker compose up --renew-anon-volumes",
+      `${lastWrites.join(", and ")}. Earlier Zabra releases wrote to /data and /datalog, even if another ` +
+        "image's volume was mounted. Back up all of these directories first, for example with docker cp. " +
+        "Then rename the version-2 directories of the obsolete data, or remove its volumes from this container",
     );
+  }
   // Candidates can share a data directory and differ in the log directory.
   const finalists = withData.length > 0 ? withData : candidates;
   const location = finalists.find(({ dataLogDir }) => hasLogs(dataLogDir)) ?? finalists[0];

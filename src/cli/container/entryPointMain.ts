@@ -28,7 +28,11 @@ function readMountPoints(): string[] {
 function prepareContainer(command: readonly string[]): string[] {
   // The command can export more variables before it calls the start script.
   if (command.some((arg) => startScript.test(arg))) return [];
-  const plan = planStart(process.env, { root: "/", mountPoints: readMountPoints() });
+  const plan = planStart(
+    process.env,
+    { root: "/", mountPoints: readMountPoints() },
+    command[0] === "zkServer.sh",
+  );
   for (const warning of plan.warnings) process.stderr.write(`warning: ${warning}\n`);
   for (const dir of [...plan.dirs, ...plan.files.map(({ path }) => dirname(path))])
     runFileOperation(`create ${dir}`, () => mkdirSync(dir, { recursive: true }));
@@ -44,11 +48,15 @@ function prepareContainer(command: readonly string[]): string[] {
     } else process.stderr.write(`warning: the server runs as root, because ${reason}\n`);
   }
   for (const { path, contents, isSecret = false } of plan.files)
-    runFileOperation(`write ${path}`, () => {
-      // An earlier run of the entry point can have written the file as root.
-      rmSync(path, { force: true });
-      writeFileSync(path, contents, { mode: isSecret ? 0o600 : 0o666 });
-    });
+    runFileOperation(
+      `write ${path}`,
+      () => {
+        // An earlier run of the entry point can have written the file as root.
+        rmSync(path, { force: true });
+        writeFileSync(path, contents, { mode: isSecret ? 0o600 : 0o666 });
+      },
+      plan.dirs.includes(dirname(path)) ? undefined : dirname(path),
+    );
   return lines;
 }
 

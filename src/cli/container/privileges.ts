@@ -26,11 +26,18 @@ export function explainPermissionError(error: ZabraError): ZabraError {
   return new ZabraError(`${error.reason}, because root's capabilities were dropped`, userHint, error.details);
 }
 
-export function runFileOperation(description: string, operation: () => void): void {
+/** @param tmpfsDir The directory that can be a tmpfs if the file system is read-only. */
+export function runFileOperation(description: string, operation: () => void, tmpfsDir?: string): void {
   try {
     operation();
   } catch (error) {
-    throw createFileError(`cannot ${description}`, error);
+    const fileError = createFileError(`cannot ${description}`, error);
+    if (tmpfsDir === undefined || getErrorCode(error) !== "EROFS") throw fileError;
+    throw new ZabraError(
+      fileError.reason,
+      `if the container is read-only, mount a tmpfs at ${tmpfsDir}, for example with --tmpfs ${tmpfsDir}`,
+      fileError.details,
+    );
   }
 }
 
@@ -38,7 +45,12 @@ export function runFileOperation(description: string, operation: () => void): vo
 function changeOwner(path: string, user: StartPlan["user"]): void {
   const stats = lstatSync(path);
   if (stats.isDirectory()) for (const name of readdirSync(path)) changeOwner(join(path, name), user);
-  if (stats.uid !== user.uid) lchownSync(path, user.uid, user.gid);
+  try {
+    if (stats.uid !== user.uid) lchownSync(path, user.uid, user.gid);
+  } catch (error) {
+    // A file such as myid can be a read-only mount.
+    if (stats.isDirectory() || getErrorCode(error) !== "EROFS") throw error;
+  }
 }
 
 function isWritable(path: string): boolean {

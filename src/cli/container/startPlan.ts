@@ -1,5 +1,5 @@
-import { statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync, statSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import type { Environment } from "../../server/config/settingsStore.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -8,11 +8,13 @@ import { markRegenerable } from "./configDraft.ts";
 import {
   canOverwrite,
   findConfigFile,
+  findScripts,
   getConfiguredLocation,
   readOptionalFile,
   type ConfigFile,
+  type SuppliedFile,
 } from "./configFile.ts";
-import { findJaasFiles, listCredentialFiles } from "./credentialFiles.ts";
+import { assertJaasFileExists, findJaasFiles, listCredentialFiles } from "./credentialFiles.ts";
 import { assertNoTemplate, checkConfluentLogs, warnAboutAnonymousVolumes } from "./confluentChecks.ts";
 import {
   findImageOfDataDir,
@@ -21,6 +23,8 @@ import {
   hasEpoch,
   hasLogs,
   hasOnlyCompleteLogs,
+  hasWurstmeisterMount,
+  restrictToVolumes,
   selectLocation,
   type ContainerFiles,
   type DataLocation,
@@ -31,6 +35,7 @@ import {
   readMemberList,
   readRequestedId,
   type MemberList,
+  type RequestedId,
 } from "./members.ts";
 import { applyScaling } from "./scaling.ts";
 import { buildImageFlags, getWhitelistOption, readLogLevel, selectOptionVariables } from "./serverOptions.ts";
@@ -78,26 +83,42 @@ interface Container {
   readonly configFile: ConfigFile | null;
   readonly list: MemberList | null;
   readonly location: DataLocation;
+  /** The start scripts in the configuration directories of other images. */
+  readonly scripts: readonly SuppliedFile[];
+  /** The ID in a myid file that the user supplied outside the data directory. */
+  readonly suppliedId: RequestedId | null;
+  /** Whether the paths are wurstmeister's. That image runs ZooKeeper 3.4, which has no AdminServer. */
+  readonly isWurstmeister: boolean;
   /** The value of ZABRA_MEMBER_ADDRESS, which only Zabra's own deployment files set. */
   readonly addressTemplate: string | undefined;
 }
 
 const bitnamiUser = { uid: 1001, gid: 0 };
 
-/** Decides how to start a container, without changing any file. Throws ZabraError if it must not start. */
-export function planStart(env: Environment, containerFiles: ContainerFiles): StartPlan {
+/**
+ * Decides how to start a container, without changing any file. Throws ZabraError if it must not start.
+ *
+ * @param isServerCommand False if another command runs first, which can still create files.
+ */
+export function planStart(
+  env: Environment,
+  containerFiles: ContainerFiles,
+  isServerCommand = true,
+): StartPlan {
   assertNoTemplate(containerFiles);
   const container = inspectContainer(new Variables(env), containerFiles);
-  const { variables, images, list, location, configFile } = container;
+  const { variables, images, list, location, configFile, isWurstmeister } = container;
+  const scripts = container.scripts.map(({ text }) => text);
   const translation = translateVariables(variables, images, list);
   const { id, files: idFiles } = planServerId(container, translation);
   const markers = configFile?.image === "official" ? [] : checkConfluentLogs(location, variables);
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
   const logDir = variables.get("ZOO_LOG_DIR") ?? join(containerFiles.root, "logs");
-  const flags = buildImageFlags(variables, isWurstmeister(container) ? "127.0.0.1" : "0.0.0.0");
+  const flags = buildImageFlags(variables, isWurstmeister ? "127.0.0.1" : "0.0.0.0");
   const jaasFile = files.find(({ isSecret }) => isSecret === true);
   if (jaasFile !== undefined) flags.push(formatJaasOption(jaasFile.path));
   const optionVariables = selectOptionVariables(variables, images);
+  if (isServerCommand) assertJaasFileExists(variables, optionVariables, scripts);
   const logLevel = readLogLevel(variables);
   reportUnknownVariables(variables, images);
   // If the user supplied zoo.cfg, the server compares the official image's variables with its settings.
@@ -123,16 +144,11 @@ export function planStart(env: Environment, containerFiles: ContainerFiles): Sta
   const dirs = [...new Set([location.dataDir, location.dataLogDir, logDir])];
   // With `user: root`, only the official image changes to another user.
   const credentialFiles =
-    images.length > 0 || isWurstmeister(container)
-      ? listCredentialFiles(variables, configFile?.valueByKey ?? collectValues(translation))
+    images.length > 0 || isWurstmeister
+      ? listCredentialFiles(variables, configFile?.valueByKey ?? collectValues(translation), scripts)
       : [];
   const user = selectUser(container, containerFiles);
   return { dirs, files, user, credentialFiles, exports, warnings: variables.warnings };
-}
-
-/** Returns true if the paths are wurstmeister's. That image runs ZooKeeper 3.4, which has no AdminServer. */
-function isWurstmeister({ images, location, configFile }: Container): boolean {
-  return images.length === 0 && (configFile ?? location).image === "wurstmeister";
 }
 
 function planEmptyFile(path: string): PlannedFile {
@@ -169,10 +185,12 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
     // An explicit ZOO_DATA_DIR takes precedence over empty volumes.
     const isExplicit = official.dataDir !== join(files.root, "data") && images.length === 0;
     const candidates = isExplicit ? [official, ...others] : [...others, official];
-    location = selectLocation(
-      configured === null ? candidates : [configured, ...candidates],
-      variables.warnings,
-    );
+    const usable = configured === null ? null : restrictToVolumes(files, configured);
+    location = selectLocation(usable === null ? candidates : [usable, ...candidates], variables.warnings);
+    if (configured !== null && usable === null && configured.dataDir !== location.dataDir)
+      variables.warnings.push(
+        `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume`,
+      );
     if (!hasData(location.dataDir)) warnAboutAnonymousVolumes(files, variables.warnings);
   } else if (configured !== null) {
     const image = findImageOfDataDir(files, configured.dataDir);
@@ -184,30 +202,89 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
         );
   }
   const image = list?.image ?? (location.image === "official" ? images.at(0) : location.image) ?? "official";
-  return { variables, images, image, confDir, configFile, list, location, addressTemplate };
+  const isNative = addressTemplate !== undefined;
+  const scripts = isNative ? [] : findScripts(files, confDir, variables.warnings);
+  const suppliedId =
+    isNative || configFile?.image === "official" ? null : findSuppliedId(files, configured, location);
+  // With /conf/zoo.cfg, a dataDir such as /tmp/zookeeper is also common in the official image.
+  const isWurstmeister =
+    hasWurstmeisterMount(files) ||
+    configFile?.image === "wurstmeister" ||
+    (configFile?.image !== "official" && location.image === "wurstmeister");
+  return {
+    variables,
+    images,
+    image,
+    confDir,
+    configFile,
+    list,
+    location,
+    scripts,
+    suppliedId,
+    isWurstmeister,
+    addressTemplate,
+  };
+}
+
+function findSuppliedId(
+  files: ContainerFiles,
+  configured: DataLocation | null,
+  location: DataLocation,
+): RequestedId | null {
+  const mountedDirs = files.mountPoints
+    .filter((path) => basename(path) === "myid" && findImageOfDataDir(files, dirname(path)) !== null)
+    .map((path) => dirname(path));
+  for (const dir of configured === null ? mountedDirs : [configured.dataDir, ...mountedDirs]) {
+    const path = join(dir, "myid");
+    const id = dir === location.dataDir ? undefined : readOptionalFile(path)?.trim();
+    if (id) return { variable: path, id };
+  }
+  return null;
+}
+
+/** The file with which the operator confirms that all members have the same data. */
+const joinMarker = "joinEnsemble";
+
+/**
+ * Throws if standalone data would join an ensemble whose member list the data's image did not read. The other
+ * members then probably ran as separate servers, and an election would discard the data of all but one.
+ */
+function assertCanJoin({ list, location, configFile }: Container): void {
+  const { image, dataDir, dataLogDir } = location;
+  if (!hasLogs(dataLogDir) || hasEpoch(dataDir) || existsSync(join(dataDir, joinMarker))) return;
+  // /conf/zoo.cfg names its own data directory, whichever image that path resembles.
+  if (configFile?.image === "official" || (configFile?.image ?? list?.image ?? "official") === image) return;
+  const source = configFile?.path ?? list?.variable ?? "ZOO_CFG_EXTRA";
+  throw new ZabraError(
+    `${source} lists an ensemble, but ${dataDir} contains the data of a standalone server, whose image ` +
+      "did not read that list",
+    `${formatMergeHint(dataDir)}. To keep the servers separate instead, remove the member list`,
+  );
 }
 
 /**
  * Returns the steps that turn separate servers into an ensemble. Every member gets a copy, because emptied
  * members could form a quorum first, and their leader would then overwrite the remaining data.
  */
-function formatMergeHint(lastStep: string): string {
+function formatMergeHint(dataDir: string): string {
   return (
     "if the containers ran as separate servers, their data cannot be merged. Stop all members, back up their " +
     "data, and choose the data to keep. Replace the version-2 directories of every other member with copies " +
-    `of that data, and ${lastStep}. Start no member before all have the same data, because empty members ` +
+    `of that data. On each member, write its ID to ${join(dataDir, "myid")}, and create the empty file ` +
+    `${join(dataDir, joinMarker)}. Start no member before all have the same data, because empty members ` +
     "can form a quorum and discard it. Then check your znodes on each member with zkCli.sh"
   );
 }
 
 /** Returns the server ID, and the myid file if it must be written. */
 function planServerId(
-  { variables, list, location, configFile, addressTemplate }: Container,
+  container: Container,
   translation: Translation,
 ): { readonly id: string; readonly files: readonly PlannedFile[] } {
+  const { variables, list, location, configFile, suppliedId, addressTemplate } = container;
   const path = join(location.dataDir, "myid");
   const storedId = readOptionalFile(path)?.trim();
-  const requested = readRequestedId(variables, list);
+  const requested = suppliedId ?? readRequestedId(variables, list);
   const keys = [...(configFile?.valueByKey ?? collectValues(translation)).keys()];
   const isEnsemble = getMemberIds(keys).length > 1;
   const write = (id: string): ReturnType<typeof planServerId> => ({
@@ -219,21 +296,7 @@ function planServerId(
       "ZOOKEEPER_SERVERS requires ZOOKEEPER_SERVER_ID",
       "set it to this server's position in the list, starting at 1",
     );
-  const isStandaloneData = isEnsemble && hasLogs(location.dataLogDir) && !hasEpoch(location.dataDir);
-  if (isStandaloneData && list !== null && configFile === null) {
-    const reason = `${list.variable} lists an ensemble, but ${location.dataDir} contains the data of a standalone server`;
-    const separateHint = `To keep the servers separate instead, remove ${list.variable}`;
-    // The official image and earlier releases always write myid.
-    if (location.image === "wurstmeister" && storedId === undefined)
-      throw new ZabraError(
-        `${reason}, because wurstmeister's image ignores that variable`,
-        `${formatMergeHint(`write each member's ID to its ${path}`)}. ${separateHint}`,
-      );
-    // An earlier release read ZOO_MY_ID, but ignored Confluent's list. Server 1 alone is not a quorum.
-    const isEarlierRelease = location.image === "official" && list.image === "Confluent";
-    if (isEarlierRelease && requested?.variable === "ZOO_MY_ID" && (storedId ?? "1") !== "1")
-      throw new ZabraError(reason, `${formatMergeHint(`delete each member's ${path}`)}. ${separateHint}`);
-  }
+  if (isEnsemble) assertCanJoin(container);
   // As in the official image, ZOO_MY_ID never replaces the file. The server warns if they differ.
   if (requested === null || requested.variable === "ZOO_MY_ID" || addressTemplate !== undefined)
     return storedId === undefined ? write(variables.peek("ZOO_MY_ID") ?? "1") : { id: storedId, files: [] };
@@ -244,7 +307,7 @@ function planServerId(
   if (isEnsemble && configFile?.image !== "official")
     throw new ZabraError(
       `${requested.variable} is ${requested.id}, but ${location.dataDir} contains the data of server ${storedId}`,
-      formatMergeHint(`delete each member's ${path}`),
+      formatMergeHint(location.dataDir),
     );
   variables.warnings.push(`ignoring ${requested.variable}, because ${path} contains ${storedId}`);
   return { id: storedId, files: [] };
@@ -252,21 +315,16 @@ function planServerId(
 
 function planConfigFiles(container: Container, translation: Translation, id: string): PlannedFile[] {
   const { variables, images, image, confDir, configFile, list, location, addressTemplate } = container;
+  const { scripts, isWurstmeister } = container;
   const path = join(confDir, "zoo.cfg");
   if (configFile !== null) {
     reportOverriddenVariables(translation, configFile, variables.warnings);
-    if (configFile.image === "official") return planJaasFiles(confDir, translation.jaasText);
-    const scripts = ["zookeeper-env.sh", "java.env"].flatMap((name) => {
-      const source = join(dirname(configFile.path), name);
-      const text = readOptionalFile(source);
-      return text === null ? [] : [{ name, source, text }];
-    });
+    if (configFile.image === "official") return planOptionFiles(container, translation.jaasText);
     // Bitnami's image generates no JAAS file for a mounted zoo.cfg, so the user's own file takes precedence.
     const hasOwnJaasFile = findJaasFiles(variables, ...scripts.map(({ text }) => text)).length > 0;
     return [
       { path, contents: Buffer.from(markRegenerable(formatCopiedFile(configFile, location)), "latin1") },
-      ...planJaasFiles(confDir, hasOwnJaasFile ? "" : translation.jaasText),
-      ...scripts.flatMap(({ name, source }) => planScript(join(confDir, name), `. ${quoteShellArg(source)}`)),
+      ...planOptionFiles(container, hasOwnJaasFile ? "" : translation.jaasText),
     ];
   }
   const { draft } = translation;
@@ -284,39 +342,50 @@ function planConfigFiles(container: Container, translation: Translation, id: str
   const text = formatGeneratedFile(translation);
   // The official image writes its file only once.
   const contents =
-    image === "official" && images.length === 0
+    image === "official" && images.length === 0 && !isWurstmeister
       ? Buffer.from(text)
       : Buffer.from(markRegenerable(Buffer.from(text).toString("latin1")), "latin1");
-  return [...markers.map(planEmptyFile), { path, contents }, ...planJaasFiles(confDir, translation.jaasText)];
+  return [
+    ...markers.map(planEmptyFile),
+    { path, contents },
+    ...planOptionFiles(container, translation.jaasText),
+  ];
 }
 
 function formatJaasOption(path: string): string {
   return `-Djava.security.auth.login.config=${path}`;
 }
 
-/** Also plans a script through which zkCli.sh and zkServer.sh find the JAAS file under `docker exec`. */
-function planJaasFiles(confDir: string, jaasText: string): PlannedFile[] {
-  if (jaasText === "") return [];
+/** Plans the JAAS file, and the scripts that zkServer.sh and zkCli.sh read, also under `docker exec`. */
+function planOptionFiles({ confDir, scripts }: Container, jaasText: string): PlannedFile[] {
   const path = join(confDir, "zoo_jaas.conf");
+  const listCommands = (name: string): string[] =>
+    scripts
+      .filter((script) => basename(script.path) === name)
+      .map((script) => `. ${quoteShellArg(script.path)}`);
+  const jaasCommands = jaasText === "" ? [] : [`JVMFLAGS="${formatJaasOption(path)} \${JVMFLAGS:-}"`];
   return [
-    { path, contents: Buffer.from(jaasText), isSecret: true },
-    ...planScript(join(confDir, "zookeeper-env.sh"), `JVMFLAGS="${formatJaasOption(path)} \${JVMFLAGS:-}"`),
+    ...(jaasText === "" ? [] : [{ path, contents: Buffer.from(jaasText), isSecret: true }]),
+    ...planScript(join(confDir, "zookeeper-env.sh"), [...listCommands("zookeeper-env.sh"), ...jaasCommands]),
+    ...planScript(join(confDir, "java.env"), listCommands("java.env")),
   ];
 }
 
-function planScript(path: string, command: string): PlannedFile[] {
-  return canOverwrite(path) ? [{ path, contents: Buffer.from(markRegenerable(`${command}\n`)) }] : [];
+function planScript(path: string, commands: readonly string[]): PlannedFile[] {
+  if (commands.length === 0 || !canOverwrite(path)) return [];
+  return [{ path, contents: Buffer.from(markRegenerable(`${commands.join("\n")}\n`)) }];
 }
 
 /** Returns the options that apply unless the user sets the same property anywhere else. */
 function buildDefaultOptions(
-  { variables, image, location, configFile, addressTemplate }: Container,
+  { variables, image, location, configFile, scripts, addressTemplate }: Container,
   translation: Translation,
   optionVariables: readonly string[],
 ): string[] {
   if (addressTemplate !== undefined) return [];
   const userFlags = ["SERVER_JVMFLAGS", "JVMFLAGS", ...optionVariables]
     .map((name) => variables.peek(name) ?? "")
+    .concat(scripts.map(({ text }) => text))
     .join(" ")
     // A start script can run the entry point a second time.
     .replace(variables.peek("ZABRA_IMAGE_FLAGS") ?? "", "");

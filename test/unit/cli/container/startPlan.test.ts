@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect } from "chai";
@@ -10,6 +10,7 @@ import {
   defaultsByImage,
   officialSettings,
 } from "../../../../src/cli/container/settingTables.ts";
+import { runFileOperation } from "../../../../src/cli/container/privileges.ts";
 import { planStart, type StartPlan } from "../../../../src/cli/container/startPlan.ts";
 import { parseJaas } from "../../../../src/core/auth/sasl/jaasParser.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
@@ -289,6 +290,7 @@ describe("the container start plan", () => {
   it("does not merge the separate servers of an earlier release into an ensemble", () => {
     writeData("/data", "/datalog");
     write("/data/myid", "1\n");
+    write("/data/joinEnsemble");
     expect(() => start(confluentMember)).to.throw(
       /ZOOKEEPER_SERVER_ID is 2, but \S+ contains the data of server 1/,
     );
@@ -328,22 +330,120 @@ describe("the container start plan", () => {
     expect(() => start(confluentMember)).to.throw(/Start no member before all have the same data.*check/);
   });
 
-  it("does not merge separate servers that an earlier release numbered with ZOO_MY_ID", () => {
+  const wurstmeister = "/opt/zookeeper-3.4.13";
+  const ensembleFile = `initLimit=5\nsyncLimit=2\n${officialList.replaceAll(" ", "\n")}\n`;
+  const officialMember = { ZOO_MY_ID: "2", ZOO_SERVERS: officialList };
+
+  function mountFile(path: string, contents: string): void {
+    mountPoints.push(write(path, contents));
+  }
+
+  const foreignLists: readonly (readonly [dataDir: string, env: Env])[] = [
+    ["/data", { ...confluentMember, ZOOKEEPER_SERVER_ID: "", ZOO_MY_ID: "2" }],
+    ["/var/lib/zookeeper/data", { ...confluent, ...officialMember }],
+    ["/bitnami/zookeeper/data", { ZOO_SERVER_ID: "2", ZOOKEEPER_SERVERS: "a:1:2;b:1:2;c:1:2" }],
+    [`${wurstmeister}/data`, officialMember],
+  ];
+  for (const [dataDir, env] of foreignLists)
+    it(`joins standalone data in ${dataDir} to another image's list only after confirmation`, () => {
+      mount(dataDir);
+      writeData(dataDir, dataDir === "/data" ? "/datalog" : dataDir);
+      write(`${dataDir}/myid`, "2\n");
+      expect(() => start(env)).to.throw(/data of a standalone server.*joinEnsemble/);
+      write(`${dataDir}/joinEnsemble`);
+      expect(start(env).config.ensemble?.sid).to.equal(2n);
+    });
+
+  it("does not join an earlier release's standalone data to wurstmeister's zoo.cfg", () => {
     writeData("/data", "/datalog");
-    const myid = write("/data/myid", "2\n");
-    const env = { ...confluentMember, ZOOKEEPER_SERVER_ID: "", ZOO_MY_ID: "2" };
-    expect(() => start(env)).to.throw(/data of a standalone server/);
-    rmSync(myid);
-    expect(start(env).config.ensemble?.sid).to.equal(2n);
+    write("/data/myid", "1\n");
+    mountFile(`${wurstmeister}/conf/zoo.cfg`, `dataDir=data\n${ensembleFile}`);
+    mountFile(`${wurstmeister}/data/myid`, "2\n");
+    expect(() => start({})).to.throw(/zoo.cfg lists an ensemble/);
   });
 
-  it("does not merge wurstmeister's standalone servers until the user writes myid", () => {
-    mount("/opt/zookeeper-3.4.13/data");
-    writeData("/opt/zookeeper-3.4.13/data");
-    const env = { ZOO_MY_ID: "2", ZOO_SERVERS: officialList };
-    expect(() => start(env)).to.throw(/wurstmeister's image ignores that variable/);
-    write("/opt/zookeeper-3.4.13/data/myid", "2\n");
-    expect(start(env).config.ensemble?.sid).to.equal(2n);
+  it("grows a standalone server of Confluent's image with Confluent's list", () => {
+    mount("/var/lib/zookeeper/data");
+    writeData("/var/lib/zookeeper/data");
+    expect(start(confluentMember).config.ensemble?.sid).to.equal(2n);
+  });
+
+  for (const dir of [wurstmeister, "/opt/bitnami/zookeeper"]) {
+    it(`uses /data and the mounted myid if the dataDir of ${dir} is not on a volume`, () => {
+      mountFile(`${dir}/conf/zoo.cfg`, `dataDir=data\n${ensembleFile}`);
+      mountFile(`${dir}/data/myid`, "3\n");
+      const started = start({});
+      expect([...getDirs(started), started.config.ensemble?.sid]).to.deep.equal(["/data", "/datalog", 3n]);
+    });
+
+    for (const name of ["java.env", "zookeeper-env.sh"])
+      it(`applies ${dir}/conf/${name} without a zoo.cfg`, () => {
+        const path = write(`${dir}/conf/${name}`, "JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth=true\n");
+        start({});
+        expect(readFileSync(join(root, "conf", name), "utf8")).to.contain(`\n. ${path}\n`);
+        write(`/conf/${name}`, "JVMFLAGS=-Xmx1g\n");
+        expect(() => start({})).to.throw(/sets security options/);
+      });
+  }
+
+  for (const env of [{}, confluent, officialMember])
+    it(`recognizes wurstmeister's paths at every start with ${JSON.stringify(env)}`, () => {
+      mount(`${wurstmeister}/data`);
+      writeData("/data", "/datalog");
+      write("/data/version-2/currentEpoch");
+      const jaasFile = write("jaas.conf", "Server { a.DigestLoginModule required user_a=b; };");
+      for (let count = 0; count < 2; count++) {
+        const plan = planStart(
+          { ...env, JVMFLAGS: `-Djava.security.auth.login.config=${jaasFile}` },
+          { root, mountPoints },
+        );
+        for (const { path, contents } of plan.files) write(path, contents);
+        expect(plan.exports["SERVER_JVMFLAGS"]).to.contain("serverAddress=127.0.0.1");
+        expect(plan.credentialFiles).to.contain(jaasFile);
+      }
+    });
+
+  it("rejects Confluent's snapshots if a parent volume has only an unused log directory", () => {
+    mount("/var/lib/zookeeper", "/var/lib/zookeeper/data");
+    write("/var/lib/zookeeper/data/version-2/snapshot.0");
+    expect(() => start(confluent)).to.throw(/no transaction logs/);
+    mkdirSync(join(root, "var/lib/zookeeper/log/version-2"), { recursive: true });
+    expect(getDirs(start(confluent))[1]).to.equal("/var/lib/zookeeper/log");
+  });
+
+  it("uses a log volume alone only with Confluent's variables", () => {
+    mount("/var/lib/zookeeper/log");
+    expect(getDirs(start(confluent))[0]).to.equal("/var/lib/zookeeper/log");
+    expect(getDirs(start({ ZOO_MY_ID: "1" }))).to.deep.equal(["/data", "/datalog"]);
+  });
+
+  it("reports when each of two data directories was last written", () => {
+    mount("/bitnami");
+    writeData("/bitnami/zookeeper/data");
+    writeData("/data", "/datalog");
+    utimesSync(join(root, "datalog/version-2/log.1"), new Date("2099-01-02"), new Date("2099-01-02"));
+    expect(() => start(bitnami)).to.throw(/, and \S+ was last written at 2099-01-02.*Earlier Zabra.*Back up/);
+  });
+
+  it("names KAFKA_OPTS if its JAAS file is missing, unless the command can still create the file", () => {
+    const env = { ...confluent, KAFKA_OPTS: `-Djava.security.auth.login.config=${root}/missing` };
+    expect(() => start(env)).to.throw(/^KAFKA_OPTS: the JAAS file/);
+    expect(() => planStart(env, { root, mountPoints }, false)).not.to.throw();
+  });
+
+  it("advises a tmpfs if the configuration directory is read-only", () => {
+    const fail = (): never => {
+      throw Object.assign(new Error("read-only"), { code: "EROFS" });
+    };
+    expect(() => runFileOperation("write /conf/zoo.cfg", fail, "/conf")).to.throw(/mount a tmpfs at \/conf/);
+  });
+
+  it("rejects members and security settings that a generated /conf/zoo.cfg would hide", () => {
+    start({});
+    for (const text of [ensembleFile, "sessionRequireClientSASLAuth=true\n"]) {
+      write(`${wurstmeister}/conf/zoo.cfg`, text);
+      expect(() => start({})).to.throw(/takes precedence and lacks that setting/);
+    }
   });
 
   it("grows a standalone server of the official image into an ensemble", () => {
