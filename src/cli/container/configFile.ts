@@ -5,9 +5,8 @@ import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts
 import { ZabraError } from "../../util/zabraError.ts";
 import { isRegenerable } from "./configDraft.ts";
 import { listWurstmeisterDirs, type ContainerFiles, type DataLocation } from "./dataLocation.ts";
-import type { ImageName } from "./settingTables.ts";
+import { securityKey, type ImageName } from "./settingTables.ts";
 import { isOff } from "./variables.ts";
-import { securityKey } from "./zooCfg.ts";
 
 /** A zoo.cfg that the user supplied. */
 export interface ConfigFile {

@@ -15,9 +15,9 @@ export function assertNoTemplate({ root }: ContainerFiles): void {
 }
 
 /**
- * Throws if Confluent's logs stayed behind in an anonymous volume. Returns the marker files to create. A server
- * that had no clients also leaves a snapshot without logs, so only version-2 in a separate log directory, or
- * else the marker, shows that the logs were never stored anywhere else.
+ * Throws if Confluent's logs stayed behind in an anonymous volume. Returns the marker files to create. A
+ * server that had no clients also leaves a snapshot without logs, so only version-2 in a separate log
+ * directory, or else the marker, shows that the logs were never stored anywhere else.
  */
 export function checkConfluentLogs(
   { image, dataDir, dataLogDir }: DataLocation,

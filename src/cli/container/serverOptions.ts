@@ -1,8 +1,7 @@
 import { createHash } from "node:crypto";
 import { parseLogLevel } from "../../server/log/levels.ts";
-import { CONFLUENT_OPTION_VARIABLES, type ImageName } from "./settingTables.ts";
+import { CONFLUENT_OPTION_VARIABLES, securityKey, type ImageName } from "./settingTables.ts";
 import { isOff, unquote, type Variables } from "./variables.ts";
-import { securityKey } from "./zooCfg.ts";
 
 /** Matches the options in KAFKA_OPTS that apply only to a ZooKeeper server. */
 const serverOnlyOption = /-Dzookeeper\.(authProvider\.|sessionRequireClientSASLAuth|enforce\.auth\.|4lw\.)/;

@@ -195,3 +195,7 @@ export const defaultsByImage: Readonly<Record<ImageName, Readonly<Record<string,
   },
   wurstmeister: { tickTime: "2000", initLimit: "10", syncLimit: "5", "autopurge.purgeInterval": "1" },
 };
+
+/** Matches the keys that restrict who can connect or what a client can do. */
+export const securityKey =
+  /^(ssl|secureClientPort|authProvider|quorum\.auth|sessionRequire|enforce\.auth|sasl\.)/;

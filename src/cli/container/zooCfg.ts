@@ -5,7 +5,7 @@ import { ConfigDraft } from "./configDraft.ts";
 import type { ConfigFile } from "./configFile.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import { applyQuorumGroups, type MemberList } from "./members.ts";
-import { confluentSettings, officialSettings, type ImageName } from "./settingTables.ts";
+import { confluentSettings, officialSettings, securityKey, type ImageName } from "./settingTables.ts";
 import { isOff, splitWords, unquote, type Variables } from "./variables.ts";
 
 /** The result of translating the variables. */
@@ -17,10 +17,6 @@ export interface Translation {
 }
 
 const defaultClientPort = "2181";
-
-/** Matches the keys that restrict who can connect or what a client can do. */
-export const securityKey =
-  /^(ssl|secureClientPort|authProvider|quorum\.auth|sessionRequire|enforce\.auth|sasl\.)/;
 
 /** Translates the variables that the user set. Adds no defaults. */
 export function translateVariables(
