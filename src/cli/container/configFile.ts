@@ -46,7 +46,7 @@ function parseValues(text: string): Map<string, string> {
 export type SuppliedFile = Omit<ConfigFile, "valueByKey">;
 
 /** Returns the supplied files with the given name, starting with the one in `confDir`. */
-export function findSuppliedFiles(files: ContainerFiles, confDir: string, name: string): SuppliedFile[] {
+function findSuppliedFiles(files: ContainerFiles, confDir: string, name: string): SuppliedFile[] {
   const dirs: (readonly [ImageName, string])[] = [
     ["official", confDir],
     ["Bitnami", join(files.root, "opt/bitnami/zookeeper/conf")],
