@@ -17,6 +17,7 @@ import type { DataLocation } from "./dataLocation.ts";
 import {
   checkAssumedLogDir,
   checkLayout,
+  checkRunningLogDir,
   checkOwnership,
   checkReadability,
   formatMkdirCommand,
@@ -61,12 +62,13 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
   const lockOwner = owner === null ? null : formatOwner(owner);
   const hasDeletedDir = owner?.storedZxid !== undefined && findMissingDirs(location).length > 0;
   const soleFinding =
-    checkAssumedLogDir(location, owner?.hasSeparateLogDir) ??
+    checkRunningLogDir(location, (await findPathOwner(location.dataDir))?.dataLogDir) ??
     (hasDeletedDir ? createDeletedFilesFinding(location) : null);
   if (soleFinding !== null)
     return { name, findings: [soleFinding], state: null, lockOwner, repair: null, dryRun: null };
   const diagnosis = await examineFiles(name, location, lockOwner);
-  if (!(await hasDeletedFiles(location, diagnosis, owner, findOwner))) return diagnosis;
+  if (!(await hasDeletedFiles(location, diagnosis, owner, findOwner)))
+    return { ...diagnosis, findings: [...checkAssumedLogDir(location), ...diagnosis.findings] };
   // The findings about an empty directory assume that no server has written to it.
   const otherFindings = diagnosis.dryRun === null ? [] : diagnosis.findings;
   return { ...diagnosis, findings: [createDeletedFilesFinding(location), ...otherFindings] };

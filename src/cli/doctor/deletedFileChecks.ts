@@ -35,18 +35,20 @@ export function findMissingDirs({ dirs }: DataLocation): string[] {
 }
 
 export function createDeletedFilesFinding(location: DataLocation): Finding {
-  const dirs = [...new Set([location.dirs.snapshots, location.dirs.logs])];
+  const missingDirs = findMissingDirs(location);
+  const allDirs = [...new Set([location.dirs.snapshots, location.dirs.logs])];
+  const dirs = missingDirs.length > 0 ? missingDirs.join(" and ") : allDirs.join(" or ");
   return {
     kind: "missing-log",
     weight: "todo",
     cause:
-      `files that the running server needs are missing from ${dirs.join(" and ")}: they were deleted` +
+      `files that the running server needs are missing from ${dirs}: they were deleted` +
       (location.isLogDirAssumed === true ? ", or dataLogDir is another directory" : ""),
     loss:
       "none while the server is running, but " +
       (location.isMember
         ? "after a crash, only the other members would have the writes in deleted files"
         : "a restart would lose the writes in deleted files"),
-    next: { type: "backUpAndRestart", location, missingDirs: findMissingDirs(location) },
+    next: { type: "backUpAndRestart", location, missingDirs },
   };
 }

@@ -9,6 +9,7 @@ import {
 } from "../../core/storage/fileNames.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { createFileError } from "../../node/textFile.ts";
+import { resolveExistingPart } from "../../server/disk/directoryLock.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import type { Remedy } from "./remedy.ts";
@@ -132,25 +133,36 @@ export function getSudoPrefix({ dataDir }: Pick<DataLocation, "dataDir">): strin
     : `sudo -u '#${uid}' `;
 }
 
-/**
- * Reports that only a dataDir was given, although the logs are elsewhere. Any other finding would then be
- * wrong. Returns null if the logs may be in that directory.
- *
- * @param hasSeparateLogDir What the running server reports, if any.
- */
-export function checkAssumedLogDir(
-  { dataDir, dirs, isLogDirAssumed }: DataLocation,
-  hasSeparateLogDir: boolean | undefined,
-): Finding | null {
+/** Reports that only a dataDir was given, although it records that the logs are elsewhere. */
+export function checkAssumedLogDir({ dataDir, dirs, isLogDirAssumed }: DataLocation): Finding[] {
   const names = listDir(dirs.snapshots) ?? [];
-  if (isLogDirAssumed !== true || names.some((name) => parseLogName(name) !== null)) return null;
-  if (!(hasSeparateLogDir ?? names.includes(expectedDirectoryIdFileName))) return null;
+  const hasLogs = names.some((name) => parseLogName(name) !== null);
+  if (isLogDirAssumed !== true || hasLogs || !names.includes(expectedDirectoryIdFileName)) return [];
+  const cause = `the server has a separate dataLogDir, so the logs are not in ${dataDir}`;
+  const next =
+    "unless the logs are lost, run zabra doctor <zoo.cfg> or add --logs <dataLogDir>, and ignore any other advice";
+  return [{ kind: "folder", weight: "todo", cause, loss: "none", next }];
+}
+
+/** Reports that the running server uses another log directory than the one that is being checked. */
+export function checkRunningLogDir(location: DataLocation, actualDir: string | undefined): Finding | null {
+  const { dataDir, dataLogDir, isLogDirAssumed } = location;
+  if (typeof actualDir !== "string") return null;
+  if (resolveExistingPart(actualDir) === resolveExistingPart(dataLogDir)) return null;
+  const command = `zabra doctor ${quoteShellArg(dataDir)} --logs ${quoteShellArg(actualDir)}`;
   return {
-    kind: "folder",
+    kind: "missing-log",
     weight: "todo",
-    cause: `${dataDir} alone cannot be checked, because the server has a separate dataLogDir`,
-    loss: "unknown",
-    next: "run zabra doctor <zoo.cfg>, or add --logs <dataLogDir>",
+    cause: `the running server writes its logs to ${actualDir}, not to ${dataLogDir}`,
+    loss:
+      isLogDirAssumed === true
+        ? "unknown"
+        : `a start with ${dataLogDir} would lose the transactions in those logs`,
+    next:
+      (isLogDirAssumed === true
+        ? ""
+        : "if you are changing dataLogDir, stop the server and move the logs before you start it. ") +
+      `${isLogDirAssumed === true ? "to" : "To"} check the data, run: ${command}`,
   };
 }
 

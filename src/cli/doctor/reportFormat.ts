@@ -98,7 +98,10 @@ export function formatVerdict({ name, findings, state, lockOwner }: Diagnosis): 
     return `${name} is unhealthy: ${impact}${nonBlockingSuffix}.${inUseSuffix}`;
   }
   const stateSuffix = state === null ? "" : `, with ${state}`;
-  if (state === null && nonBlockingCount > 0) return `${name} contains no usable data.${inUseSuffix}`;
+  if (state === null && nonBlockingCount > 0)
+    return lockOwner === null
+      ? `${name} contains no usable data.`
+      : `${name} could not be verified.${inUseSuffix}`;
   if (nonBlockingCount > 0)
     return `${name} is usable${stateSuffix}, but ${formatProblemCount(nonBlockingCount)} should be fixed.${inUseSuffix}`;
   return `${name} is healthy${stateSuffix}.${inUseSuffix}`;

@@ -26,7 +26,8 @@ export interface ExpectedFiles {
   readonly storedZxid?: string | undefined;
   /** The file name of the log that the server is writing. */
   readonly currentLog?: string | undefined;
-  readonly hasSeparateLogDir?: boolean | undefined;
+  /** The absolute path of dataLogDir, in the server's mount namespace. */
+  readonly dataLogDir?: string | undefined;
 }
 
 /** A process that holds the lock on a data directory. */
@@ -44,12 +45,12 @@ function getProcessIdentity(): LockOwner {
 /** Parses a lock owner's response. Returns null for older Zabra releases, which send no identity. */
 function parseOwner(response: string | null): LockOwner | null {
   if (response === null || !response.startsWith("{")) return null;
-  const { pid, host, storedZxid, currentLog, hasSeparateLogDir }: Partial<LockOwner> = JSON.parse(
+  const { pid, host, storedZxid, currentLog, dataLogDir }: Partial<LockOwner> = JSON.parse(
     response,
   ) as Partial<LockOwner>;
   if (typeof pid !== "number" || typeof host !== "string") return null;
   return /^0x[\da-f]+$/.test(String(storedZxid))
-    ? { pid, host, storedZxid, currentLog, hasSeparateLogDir }
+    ? { pid, host, storedZxid, currentLog, dataLogDir }
     : { pid, host };
 }
 
@@ -524,14 +525,16 @@ export async function findDirectoryOwner(path: string): Promise<LockOwner | null
 /** Finds a server on Linux that has locked this path, even if the directory has since been deleted. */
 export async function findPathOwner(path: string): Promise<LockOwner | null> {
   if (process.platform !== "linux") return null;
-  const response = await queryLocalSocket(`\0zabra-${hashPath(resolveExistingPart(resolvePath(path)))}`);
+  const response = await queryLocalSocket(`\0zabra-${hashPath(resolveExistingPart(path))}`);
   const isForeign = isDifferentDirectory(response ?? "", { id: "", mounts: getMountNamespace() });
   return isForeign ? null : parseOwner(response);
 }
 
-/** Resolves the symlinks in the part of an absolute path that exists. */
-function resolveExistingPart(path: string): string {
-  return existsSync(path) ? realpathSync(path) : join(resolveExistingPart(dirname(path)), basename(path));
+/** Resolves the symlinks in the part of a path that exists, and makes the path absolute. */
+export function resolveExistingPart(path: string): string {
+  return existsSync(path)
+    ? realpathSync(path)
+    : join(resolveExistingPart(dirname(resolvePath(path))), basename(resolvePath(path)));
 }
 
 /** Asks the lock owner for its identity. If there is no response, searches /proc for the process. */

@@ -131,7 +131,7 @@ describe("zabra doctor during an incident", function () {
     expect((await runCli("shell", "--server", `127.0.0.1:${port}`, "ls", "/")).stdout).to.include("[a, ");
   });
 
-  it("asks only for the zoo.cfg if the data directory lacks the logs of a running member", async function () {
+  it("asks for the log directory of a member, whether it is running or not", async function () {
     skipUnless(this, "linux");
     const settings = await getMemberSettings();
     const [member] = await Promise.all(
@@ -139,7 +139,13 @@ describe("zabra doctor during an incident", function () {
     );
     await createZnode(member, "/a");
     const steps = (await getProblems(member.dataDir)).map(({ next }) => next);
-    expect(steps).to.deep.equal(["run zabra doctor <zoo.cfg>, or add --logs <dataLogDir>"]);
+    expect(steps).to.deep.equal([
+      `to check the data, run: zabra doctor ${member.dataDir} --logs ${dir}/logs1`,
+    ]);
+    await member.process.stop();
+    const { verdict, findings } = await runDoctor(member.dataDir);
+    expect(verdict).to.include("is usable");
+    expect(findings[0].next).to.include("--logs <dataLogDir>");
   });
 
   it("asks for the log directory of a standalone server, whether it is running or not", async function () {
@@ -147,9 +153,27 @@ describe("zabra doctor during an incident", function () {
     const server = await start({ dataLogDir: `${dir}/logs` });
     await createZnode(server, "/a");
     const steps = (await getProblems(server.dataDir)).map(({ next }) => next);
-    expect(steps).to.deep.equal(["run zabra doctor <zoo.cfg>, or add --logs <dataLogDir>"]);
+    expect(steps).to.deep.equal([
+      `to check the data, run: zabra doctor ${server.dataDir} --logs ${dir}/logs`,
+    ]);
     await server.process.stop();
     expect(JSON.stringify(await runDoctor(server.dataDir))).to.include("if zoo.cfg sets dataLogDir");
+  });
+
+  it("does not mistake a changed dataLogDir for deleted logs", async function () {
+    skipUnless(this, "linux");
+    const { configFile, dataDir, port } = await start({ dataLogDir: `${dir}/logs` });
+    writeConfig(configFile, {
+      dataDir,
+      dataLogDir: `${dir}/new`,
+      clientPort: port,
+      "admin.enableServer": false,
+    });
+    const { verdict, findings } = await runDoctor(configFile);
+    expect(verdict, JSON.stringify(findings)).to.include("could not be verified");
+    expect(JSON.stringify(findings))
+      .to.include("move the logs")
+      .and.not.match(/deleted|mkdir/);
   });
 
   it("reports the deleted dataDir of a server with a separate dataLogDir", async function () {
