@@ -62,7 +62,7 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
   const lockOwner = owner === null ? null : formatOwner(owner);
   const hasDeletedDir = owner?.storedZxid !== undefined && findMissingDirs(location).length > 0;
   const soleFinding =
-    checkRunningLogDir(location, (await findPathOwner(location.dataDir))?.dataLogDir) ??
+    checkRunningLogDir(location, (await findPathOwner(location.dataDir))?.logDir) ??
     (hasDeletedDir ? createDeletedFilesFinding(location) : null);
   if (soleFinding !== null)
     return { name, findings: [soleFinding], state: null, lockOwner, repair: null, dryRun: null };

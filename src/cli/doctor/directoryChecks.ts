@@ -9,7 +9,7 @@ import {
 } from "../../core/storage/fileNames.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { createFileError } from "../../node/textFile.ts";
-import { resolveExistingPart } from "../../server/disk/directoryLock.ts";
+import { findFileId, resolveExistingPart, type ExpectedFiles } from "../../server/disk/directoryLock.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import type { Remedy } from "./remedy.ts";
@@ -145,10 +145,15 @@ export function checkAssumedLogDir({ dataDir, dirs, isLogDirAssumed }: DataLocat
 }
 
 /** Reports that the running server uses another log directory than the one that is being checked. */
-export function checkRunningLogDir(location: DataLocation, actualDir: string | undefined): Finding | null {
+export function checkRunningLogDir(location: DataLocation, actual: ExpectedFiles["logDir"]): Finding | null {
+  const actualDir = actual?.path;
   const { dataDir, dataLogDir, isLogDirAssumed } = location;
   if (typeof actualDir !== "string") return null;
-  if (resolveExistingPart(actualDir) === resolveExistingPart(dataLogDir)) return null;
+  if (actualDir === resolveExistingPart(dataLogDir)) return null;
+  // A bind mount, a linked `version-2` or a rename gives the same directory another path.
+  const logsId = findFileId(location.dirs.logs);
+  if (logsId !== null && findFileId(dataLogDir) === actual?.id) return null;
+  if (logsId !== null && logsId === findFileId(join(actualDir, "version-2"))) return null;
   const command = `zabra doctor ${quoteShellArg(dataDir)} --logs ${quoteShellArg(actualDir)}`;
   return {
     kind: "missing-log",
@@ -159,10 +164,10 @@ export function checkRunningLogDir(location: DataLocation, actualDir: string | u
         ? "unknown"
         : `a start with ${dataLogDir} would lose the transactions in those logs`,
     next:
-      (isLogDirAssumed === true
-        ? ""
-        : "if you are changing dataLogDir, stop the server and move the logs before you start it. ") +
-      `${isLogDirAssumed === true ? "to" : "To"} check the data, run: ${command}`,
+      isLogDirAssumed === true
+        ? `to check the data, run: ${command}`
+        : `before you stop the server, follow the advice of: ${command}. Then, if you are changing dataLogDir, ` +
+          "stop the server and move the logs before you start it",
   };
 }
 
@@ -345,7 +350,7 @@ function isFile(path: string): boolean {
 /** Returns the dangling symlink in a path, or null if the path simply does not exist. */
 function findDanglingLink(path: string): string | null {
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats !== undefined) return stats.isSymbolicLink() ? path : null;
+  if (stats !== undefined) return stats.isSymbolicLink() && !existsSync(path) ? path : null;
   return dirname(path) === path ? null : findDanglingLink(dirname(path));
 }
 

@@ -26,8 +26,8 @@ export interface ExpectedFiles {
   readonly storedZxid?: string | undefined;
   /** The file name of the log that the server is writing. */
   readonly currentLog?: string | undefined;
-  /** The absolute path of dataLogDir, in the server's mount namespace. */
-  readonly dataLogDir?: string | undefined;
+  /** The real path and the `findFileId` of dataLogDir when the server started. */
+  readonly logDir?: { readonly path: string; readonly id: string | null } | undefined;
 }
 
 /** A process that holds the lock on a data directory. */
@@ -45,12 +45,12 @@ function getProcessIdentity(): LockOwner {
 /** Parses a lock owner's response. Returns null for older Zabra releases, which send no identity. */
 function parseOwner(response: string | null): LockOwner | null {
   if (response === null || !response.startsWith("{")) return null;
-  const { pid, host, storedZxid, currentLog, dataLogDir }: Partial<LockOwner> = JSON.parse(
+  const { pid, host, storedZxid, currentLog, logDir }: Partial<LockOwner> = JSON.parse(
     response,
   ) as Partial<LockOwner>;
   if (typeof pid !== "number" || typeof host !== "string") return null;
   return /^0x[\da-f]+$/.test(String(storedZxid))
-    ? { pid, host, storedZxid, currentLog, dataLogDir }
+    ? { pid, host, storedZxid, currentLog, logDir }
     : { pid, host };
 }
 
@@ -333,6 +333,7 @@ export class DirectoryLock {
   readonly #namedSockets: Server[] = [];
   /** Supplies the details that `findDirectoryOwner` reports on Linux and Windows. */
   getExpectedFiles: () => ExpectedFiles = () => ({});
+  logDir: ExpectedFiles["logDir"];
 
   private constructor() {}
 
@@ -433,7 +434,12 @@ export class DirectoryLock {
       try {
         this.#namedSockets.push(
           await listenOnLocalSocket(name, () =>
-            JSON.stringify({ ...identity, ...getProcessIdentity(), ...this.getExpectedFiles() }),
+            JSON.stringify({
+              ...identity,
+              ...getProcessIdentity(),
+              ...this.getExpectedFiles(),
+              logDir: this.logDir,
+            }),
           ),
         );
         return;
@@ -500,6 +506,11 @@ function openDirectory(path: string): OpenDirectory | null {
 function getDirectoryId({ path }: OpenDirectory): string {
   const { dev, ino } = statSync(path, { bigint: true });
   return `${dev}-${ino}`;
+}
+
+/** Returns the device and inode of a file, or null if the file does not exist. */
+export function findFileId(path: string): string | null {
+  return existsSync(path) ? getDirectoryId({ path, fd: null }) : null;
 }
 
 function hashPath(path: string): string {

@@ -2,7 +2,7 @@ import { DiskStorage, type StorageListener } from "../../core/storage/diskStorag
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
 import { buildStorageOptions } from "../config/storageConfig.ts";
-import { DirectoryLock } from "./directoryLock.ts";
+import { DirectoryLock, findFileId, resolveExistingPart } from "./directoryLock.ts";
 import { createTimedFileSystem, type OpenLogs } from "./fsyncTiming.ts";
 import { createGzipDeflater, createGzipInflater } from "./gzip.ts";
 import { createFileSystem, nodeFileSystem } from "./nodeFileSystem.ts";
@@ -27,7 +27,9 @@ export async function lockDataDirs(
   // Ignore mkdir errors here; they are reported when the directory is read.
   if (datadirAutocreate)
     for (const dir of dirs) await nodeFileSystem.makeDirectory(dir).catch(() => undefined);
-  return DirectoryLock.acquire(dirs, warn);
+  const lock = await DirectoryLock.acquire(dirs, warn);
+  lock.logDir = { path: resolveExistingPart(dataLogDir), id: findFileId(dataLogDir) };
+  return lock;
 }
 
 /**

@@ -1,5 +1,4 @@
 import { randomInt } from "node:crypto";
-import { resolve } from "node:path";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import type { LogMessage } from "../../core/logMessage.ts";
 import { ServerMetrics } from "../../core/metrics/serverMetrics.ts";
@@ -112,11 +111,9 @@ export class ServerDisk implements StorageListener {
   async lock(): Promise<void> {
     if (this.#diskBackend === null) return;
     this.#lock = await this.#diskBackend.lockDataDirs(this.#config, (message) => this.warn(message));
-    const absoluteLogDir = resolve(this.#config.dataLogDir);
     this.#lock.getExpectedFiles = () => ({
       storedZxid: this.#getStoredZxid(),
       currentLog: this.#openLogs?.currentLogName,
-      dataLogDir: absoluteLogDir,
     });
   }
 

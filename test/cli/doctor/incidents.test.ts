@@ -1,5 +1,14 @@
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
@@ -174,6 +183,32 @@ describe("zabra doctor during an incident", function () {
     expect(JSON.stringify(findings))
       .to.include("move the logs")
       .and.not.match(/deleted|mkdir/);
+  });
+
+  it("identifies the log directory through a changed symlink and a rename", async function () {
+    skipUnless(this, "linux");
+    mkdirSync(`${dir}/first`);
+    symlinkSync(`${dir}/first`, `${dir}/logs`);
+    const server = await start({ dataLogDir: `${dir}/logs` });
+    await createZnode(server, "/a");
+    cpSync(`${dir}/first`, `${dir}/second`, { recursive: true });
+    rmSync(`${dir}/logs`);
+    symlinkSync(`${dir}/second`, `${dir}/logs`);
+    const [{ cause, next }] = await getProblems(server.configFile);
+    expect(cause).to.include(`writes its logs to ${dir}/first,`);
+    expect(next).to.match(/^before you stop the server/);
+    renameSync(`${dir}/first`, `${dir}/renamed`);
+    expect(await getProblems(server.dataDir, "--logs", `${dir}/renamed`)).to.deep.equal([]);
+  });
+
+  it("reports logs that were deleted behind a valid symlink", async function () {
+    skipUnless(this, "linux");
+    mkdirSync(`${dir}/target`);
+    symlinkSync(`${dir}/target`, `${dir}/logs`);
+    const server = await start({ dataLogDir: `${dir}/logs` });
+    await createZnode(server, "/a");
+    rmSync(`${dir}/target/version-2`, { recursive: true });
+    expect((await getProblems(server.configFile)).map(({ kind }) => kind)).to.deep.equal(["missing-log"]);
   });
 
   it("reports the deleted dataDir of a server with a separate dataLogDir", async function () {
