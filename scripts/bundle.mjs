@@ -22,6 +22,7 @@ import { copyToLegacyPaths, linkLegacyChecks } from "./legacyPaths.mjs";
 import { collectLicenses } from "./licenses.mjs";
 import { buildInstalledSbom, listBundledComponents, writeSbom } from "./sbom.mjs";
 import { buildSingleScript } from "./singleScript.mjs";
+import { declarationModules, stripDescriptions } from "./stripDescriptions.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const distDir = join(root, "dist");
@@ -59,6 +60,17 @@ async function buildContainerProgram() {
     absWorkingDir: root,
     entryPoints: ["src/cli/container/entryPointMain.ts"],
     outfile: join(binDir, "container.js"),
+    plugins: [
+      {
+        name: "strip-descriptions",
+        setup: (bundler) =>
+          bundler.onLoad({ filter: /\.ts$/ }, ({ path }) =>
+            declarationModules.includes(path)
+              ? { contents: stripDescriptions(readFileSync(path, "utf8"), path), loader: "ts" }
+              : undefined,
+          ),
+      },
+    ],
     bundle: true,
     platform: "node",
     format: "cjs",
