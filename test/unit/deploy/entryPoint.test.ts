@@ -27,7 +27,8 @@ describe("the Docker image entrypoint", () => {
   let configPath = "";
 
   beforeEach(() => {
-    dir = mkdtempSync(join(tmpdir(), "zabra-image-"));
+    // As root, the entrypoint changes to a user that may be unable to enter TMPDIR.
+    dir = mkdtempSync(join(process.getuid?.() === 0 ? "/tmp" : tmpdir(), "zabra-image-"));
     configPath = join(dir, "conf", "zoo.cfg");
     mkdirSync(join(dir, "conf"));
   });

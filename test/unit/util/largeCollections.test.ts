@@ -99,7 +99,9 @@ describe("LargeMap and LargeSet", () => {
         set.add(key);
         set.delete(key);
       }
-      expect(measureMemoryUsage() - baselineBytes).to.be.below(10_000_000);
+      // V8 can release the memory of external strings after the collection that found them unused.
+      const usedBytes = Math.min(measureMemoryUsage(), measureMemoryUsage(), measureMemoryUsage());
+      expect(usedBytes - baselineBytes).to.be.below(10_000_000);
     }
   });
 });
