@@ -1,7 +1,7 @@
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigDraft } from "./configDraft.ts";
 import type { ImageName } from "./settingTables.ts";
-import { splitList, splitWords, unquote, type Variables } from "./variables.ts";
+import { splitList, splitAtWhitespace, unquote, type Variables } from "./variables.ts";
 
 /** The member list of a container. */
 export interface MemberList {
@@ -50,7 +50,8 @@ function readZooServers(variables: Variables): MemberList | null {
   const variable = "ZOO_SERVERS";
   const text = variables.get("ZOO_SERVERS");
   if (text === undefined) return null;
-  if (!hasBitnamiMembers(variables)) return { image: "official", variable, lines: splitWords(unquote(text)) };
+  if (!hasBitnamiMembers(variables))
+    return { image: "official", variable, lines: splitAtWhitespace(unquote(text)) };
   const example =
     'zoo1:2888:3888,zoo2:2888:3888 or "server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2181"';
   return { image: "Bitnami", variable, lines: parseMembers(variable, text, bitnamiMember, example) };

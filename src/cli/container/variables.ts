@@ -78,11 +78,11 @@ export function isOff(value: string): boolean {
 }
 
 /** Splits text at the characters at which a shell splits an unquoted variable. */
-export function splitWords(text = ""): string[] {
-  return text.split(/[ \t\n]+/).filter((word) => word !== "");
+export function splitAtWhitespace(text = ""): string[] {
+  return text.split(/[ \t\n]+/).filter((field) => field !== "");
 }
 
 /** Splits a Bitnami list, whose separators are commas, semicolons and spaces. */
 export function splitList(text = ""): string[] {
-  return splitWords(text.replace(/[,;]/g, " "));
+  return splitAtWhitespace(text.replace(/[,;]/g, " "));
 }

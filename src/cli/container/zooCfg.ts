@@ -6,7 +6,7 @@ import type { ConfigFile } from "./configFile.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import { applyQuorumGroups, type MemberList } from "./members.ts";
 import { confluentSettings, officialSettings, securityKey, type ImageName } from "./settingTables.ts";
-import { isOff, splitWords, unquote, type Variables } from "./variables.ts";
+import { isOff, splitAtWhitespace, unquote, type Variables } from "./variables.ts";
 
 /** The result of translating the variables. */
 export interface Translation {
@@ -31,7 +31,7 @@ export function translateVariables(
   }
   draft.applyTable(officialSettings);
   const jaasText = images.includes("Bitnami") ? applyBitnamiVariables(variables, draft) : "";
-  const literalLines = splitWords(variables.get("ZOO_CFG_EXTRA"));
+  const literalLines = splitAtWhitespace(variables.get("ZOO_CFG_EXTRA"));
   if (list?.image === "official") literalLines.unshift(...list.lines);
   // In the other images, a single member runs in standalone mode.
   else if (list !== null && list.lines.length > 1) {

@@ -53,9 +53,10 @@ describe("the Docker image entrypoint", () => {
     const withoutCapabilities = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"];
 
     before(function () {
-      // Only root with CAP_SETPCAP can drop capabilities.
-      if (process.getuid?.() !== 0 || spawnSync("setpriv", ["--bounding-set=-all", "true"]).status !== 0)
-        this.skip();
+      if (process.getuid?.() === 0 && spawnSync("setpriv", ["--bounding-set=-all", "true"]).status === 0)
+        return;
+      process.stdout.write("skipped: dropping capabilities needs setpriv and root with CAP_SETPCAP\n");
+      this.skip();
     });
 
     /** Starts a zkServer.sh that prints its user ID, and returns all output. */

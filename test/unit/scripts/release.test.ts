@@ -59,7 +59,9 @@ describe("the release scripts", () => {
   }
 
   before(function () {
-    if (spawnSync("git", ["--version"]).status !== 0) this.skip();
+    if (spawnSync("git", ["--version"]).status === 0) return;
+    process.stdout.write("skipped: git is not installed\n");
+    this.skip();
   });
 
   beforeEach(() => {
