@@ -7,6 +7,11 @@ export interface Trial<Candidate> {
   readonly run: LoadRun;
 }
 
+/** Reverses the order in odd rounds, so that no server always runs right after the same competitor. */
+export function orderForRound<T>(candidates: readonly T[], round: number): readonly T[] {
+  return round % 2 === 0 ? candidates : candidates.toReversed();
+}
+
 /**
  * Measures the servers in alternating intervals of a few seconds, because disk and host performance can
  * change within minutes. Before each interval, waits for all servers to finish background work such as
@@ -19,8 +24,7 @@ export async function runAlternating<Candidate>(
   measure: (trial: Trial<Candidate>) => Promise<void>,
 ): Promise<void> {
   for (let round = 0; round < rounds; round++) {
-    // Reverse the order in odd rounds, so that no server always runs right after the same competitor.
-    for (const trial of round % 2 === 0 ? trials : trials.toReversed()) {
+    for (const trial of orderForRound(trials, round)) {
       await waitUntilIdle(pids);
       await measure(trial);
     }

@@ -16,7 +16,9 @@ export function printTable(rows: readonly (readonly (string | number)[])[]): voi
  */
 function formatNumber(value: number): string {
   if (Number.isNaN(value)) return "";
-  return Math.abs(value) >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3);
+  return Math.abs(value) >= 100 || Number.isInteger(value)
+    ? Math.round(value).toLocaleString("en")
+    : value.toPrecision(3);
 }
 
 /** Returns the middle value, or the mean of the two middle values. */

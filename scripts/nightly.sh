@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the checks that take too long for .ci/run. Arguments select the check groups to run:
 #   fuzz kill folders older disk suites simulate matrix ensemble three apache310 recipes mutants difference
-#   packages engines kubernetes observe console platforms certificates alerts systems availability heavy
+#   packages engines kubernetes observe console platforms certificates alerts systems availability failover heavy
 # SHARE scales each loop's duration, frame count and seed count, as a percentage (default: 100). The differential
 # fuzzer runs for DIFF_MINUTES (default: 60) on each of DIFF_SEEDS (default: three fixed seeds and a random one).
 # A full run takes all night.
@@ -172,6 +172,7 @@ if is_selected availability; then
   run_check npm run --silent compat:availability
   run_check npm run --silent compat:silent-leader -- --seconds "$(scale 600)"
 fi
+is_selected failover && run_check npm run --silent compat:failover -- --failovers "$(scale 100)"
 is_selected heavy && run_check npx tsx compat/faults/data-directories/largeTree.ts
 is_selected heavy && run_check npx tsx compat/faults/ensemble/rollingRestart.ts
 is_selected heavy && run_check npx tsx --max-old-space-size=4096 bench/tableSizeLimit.ts

@@ -1,35 +1,18 @@
-import { execFileSync, spawn, type ChildProcess } from "node:child_process";
+import { spawn, type ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { buildClientProgram } from "../clientPrograms.ts";
 
-const scriptDir = import.meta.dirname;
+const sourceByLibrary: Readonly<Record<string, string>> = {
+  kazoo: "holder.py",
+  curator: "Holder.java",
+  go: "go/holder.go",
+};
 
-/**
- * Installs or compiles the dependencies of a library's holder program, and returns the command that runs it.
- */
+/** Builds a library's holder program, and returns the command that runs it. */
 export function buildLockHolder(library: string, directory: string): readonly string[] {
-  const run = (program: string, args: readonly string[], cwd = scriptDir): string =>
-    execFileSync(program, args, { cwd, encoding: "utf8" }).trim();
-  switch (library) {
-    case "kazoo":
-      return [join(run("../../clients/python/environment", []), "bin/python"), join(scriptDir, "holder.py")];
-    case "curator": {
-      const jars = `${run("../../clients/curator/suite", ["--jars"])}/*`;
-      run("javac", ["-cp", jars, "-d", directory, "Holder.java"]);
-      const jvmFlags = ["-XX:TieredStopAtLevel=1", "-Dzookeeper.sasl.client=false"];
-      return ["java", ...jvmFlags, "-cp", `${directory}:${jars}`, "Holder"];
-    }
-    case "go":
-      // Build in the Go test suite's module, which pins the library version.
-      run(
-        "go",
-        ["build", "-o", join(directory, "holder"), join(scriptDir, "go/holder.go")],
-        join(scriptDir, "../../clients/go"),
-      );
-      return [join(directory, "holder")];
-    default:
-      throw new Error(`unknown library ${library}`);
-  }
+  if (!(library in sourceByLibrary)) throw new Error(`unknown library ${library}`);
+  return buildClientProgram(library, [join(import.meta.dirname, sourceByLibrary[library])], directory);
 }
 
 /** A running holder program and the events it has printed. */

@@ -1,0 +1,77 @@
+// Measures what clients see when the leader of three servers is stopped, killed or frozen, alternating between
+// Zabra and ZooKeeper. Real clients on the two followers send one write at a time, 10 ms apart.
+//
+//   npm run bench:failover -- [--rounds 5] [--warm-up 3] [--servers zabra,apache] [--libraries curator,kazoo]
+//     [--timeout 30000] [--set name=value]... [stop kill freeze]
+//
+// - --libraries also accepts go and node. Both wait for minutes if they reconnect to the frozen server.
+// - --timeout is the session timeout in ms.
+// - --set adds a setting to zoo.cfg.
+import { rmSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { FailoverDriver, parseSettings, processFaults } from "../compat/faults/failover/failoverDriver.ts";
+import { buildWriters, WriterPool } from "../compat/faults/failover/writerPool.ts";
+import { Ensemble } from "../compat/harness/ensemble.ts";
+import { orderForRound } from "./alternatingRuns.ts";
+import { Comparison } from "./comparison.ts";
+import { reportConditionsOnExit } from "./conditions.ts";
+import { createBenchDir } from "./servers.ts";
+import { median } from "./table.ts";
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    rounds: { type: "string", default: "5" },
+    "warm-up": { type: "string", default: "3" },
+    servers: { type: "string", default: "zabra,apache" },
+    libraries: { type: "string", default: "curator,kazoo" },
+    timeout: { type: "string", default: "30000" },
+    set: { type: "string", multiple: true },
+  },
+});
+for (const name of positionals)
+  if (!(name in processFaults)) throw new Error(`unknown fault ${name}; use stop, kill or freeze`);
+const faults = Object.entries(processFaults).filter(
+  ([name]) => positionals.length === 0 || positionals.includes(name),
+);
+const settings = parseSettings(values.set);
+const serverNames = values.servers.split(",");
+const writersPerLibrary = 3;
+// Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
+process.env["APACHE_JVM"] ??= "-Xmx1g";
+
+const dir = createBenchDir();
+const writerOptions = { batchSize: 1, pauseMs: 10, sessionTimeoutMs: Number(values.timeout) };
+const pool = new WriterPool(buildWriters(values.libraries.split(","), dir), writerOptions, dir);
+const results = new Comparison(serverNames);
+reportConditionsOnExit();
+
+const candidates = [];
+for (const name of serverNames) {
+  const ensemble = await Ensemble.create([name, name, name], { profile: "plain", settings });
+  await ensemble.start();
+  candidates.push({ name, ensemble, driver: new FailoverDriver(ensemble, pool, writersPerLibrary) });
+}
+
+for (let round = 0; round < Number(values.rounds); round++) {
+  for (const [faultName, fault] of faults)
+    for (const { name, driver } of orderForRound(candidates, round)) {
+      // The previous leader has just restarted, so every failover needs its own warm-up.
+      await driver.connectWriters();
+      await sleep(Number(values["warm-up"]) * 1000);
+      const observations = await driver.run(fault);
+      await driver.close();
+      if (driver.violations.length > 0) throw new Error(`${name}: ${driver.violations.join("\n")}`);
+      const record = (metric: string, value: number): void =>
+        results.record(`${faultName}: ${metric}`, name, value);
+      record("median client's longest write gap, ms", median(observations.map(({ gapMs }) => gapMs)));
+      record("disconnected clients", observations.filter(({ hasDisconnected }) => hasDisconnected).length);
+      record("failed requests", observations.flatMap(({ errors }) => errors).length);
+    }
+  process.stderr.write(`round ${round + 1} done\n`);
+}
+results.print(`leader failure, ${2 * writersPerLibrary * pool.libraries.length} clients`, true);
+for (const { ensemble } of candidates) await ensemble.destroy();
+rmSync(dir, { recursive: true });
+process.exit(0);
