@@ -10,6 +10,13 @@ import { adler32 } from "../../protocol/checksums.ts";
 /** The marker that follows each checksum in a snapshot: the string "/". */
 const checksumMarker = Buffer.from([0, 0, 0, 1, 0x2f]);
 
+/** Returns whether a transaction log in `dataDir` contains `needle`. */
+export function isLogged(dataDir: string, needle: string): boolean {
+  const directory = join(dataDir, "version-2");
+  const logNames = readdirSync(directory).filter((name) => /^log\.[0-9a-f]+$/.test(name));
+  return logNames.some((name) => readFileSync(join(directory, name)).includes(needle));
+}
+
 /**
  * Changes the last byte of `needle` in every `kind` file in `dataDir` that contains `needle`, and recomputes
  * the checksums. Throws if no file matches.

@@ -2,7 +2,8 @@ import { expect } from "chai";
 import { waitForSync, type TestMember } from "../../ensemble/testEnsemble.ts";
 import { findFreePorts } from "../../harness/freePorts.ts";
 import { skipUnless } from "../../harness/platform.ts";
-import { corruptByteSilently } from "../../harness/silentCorruption.ts";
+import { waitFor } from "../../harness/poll.ts";
+import { corruptByteSilently, isLogged } from "../../harness/silentCorruption.ts";
 import { ObserverFixture } from "./observerFixture.ts";
 import { ObserverProcess, type OutputLine } from "./observerProcess.ts";
 
@@ -157,6 +158,9 @@ describe("status reporting in zabra observe", function () {
     await zk.create("/zürich");
     await zk.create("/secret", "hidden data", { acl: [{ scheme: "ip", id: "10.9.8.7", perms: "r" }] });
     await (await fixture.connect(startupLine["connectString"])).sync();
+    // An observer applies a transaction before it has logged it.
+    const pollOptions = { timeoutMs: 30_000, intervalMs: 10 };
+    await waitFor("the znode is logged", () => isLogged(fixture.dataDir, "hidden data"), pollOptions);
     // Use SIGKILL so that the observer cannot save its digest. A saved digest would reveal the corruption on
     // restart.
     await observer.stop("SIGKILL");
