@@ -1,6 +1,9 @@
 import { expect } from "chai";
+import { waitFor } from "../harness/poll.ts";
 import { CreateFlags, RawClient, requests, Xid, type RawReply } from "../harness/rawClient.ts";
 import { runFourLetterCommand, TestEnsemble, waitForServing, type TestMember } from "./testEnsemble.ts";
+
+const pollOptions = { timeoutMs: 30_000, intervalMs: 10 };
 
 describe("zabra.keepConnections", function () {
   this.timeout(60_000);
@@ -9,8 +12,7 @@ describe("zabra.keepConnections", function () {
 
   async function start(observerSids: number[] = [], settings = {}) {
     clients = [];
-    const config = { "zabra.keepConnections": true, ...settings };
-    ensemble = await TestEnsemble.create(3 + observerSids.length, observerSids, config);
+    ensemble = await TestEnsemble.create(3 + observerSids.length, observerSids, settings);
     await ensemble.start();
     return { leader: await ensemble.getLeader(), learners: await ensemble.getFollowers() };
   }
@@ -109,6 +111,30 @@ describe("zabra.keepConnections", function () {
     expect(await client.next()).to.equal(null);
     expect(await getOutcomes(learners[0])).to.deep.equal({ no_proof: 1 });
   });
+
+  for (const role of ["leader", "follower"])
+    it(`answers the writes in flight when a ${role} is stopped`, async () => {
+      const { leader, learners } = await start();
+      const member = role === "leader" ? leader : learners[0];
+      const client = await connect(member);
+      await client.create("/w");
+      const count = 20;
+      // The server has read all requests once it replies to the first, which does not wait for the others.
+      client.submit(requests.getChildren("/w"));
+      for (let i = 0; i < count; i++) client.submit(requests.create(`/w/${i}`));
+      await client.next();
+      await member.stop();
+      let repliedCount = 0;
+      for (let reply = await client.next(); reply !== null; reply = await client.next()) repliedCount++;
+      const reader = await waitFor(
+        "a member serves",
+        () => connect(learners[1]).catch(() => false),
+        pollOptions,
+      );
+      await reader.sync();
+      const { body } = await reader.call(requests.getChildren("/w"));
+      expect(repliedCount).to.be.above(0).and.equal(body.readInt32BE(0));
+    });
 
   it("releases the clients of a member without a quorum, and logs their last connection", async () => {
     const { leader, learners } = await start();

@@ -15,9 +15,10 @@ export interface ForwardedPacket {
 export class LearnerHarness extends CoreHarness {
   readonly forwardedPackets: ForwardedPacket[];
 
-  constructor(options: HarnessOptions = {}) {
+  constructor(options: HarnessOptions = {}, keepsConnections = false) {
     const forwardedPackets: ForwardedPacket[] = [];
     const leader: LeaderLink = {
+      keepsConnections,
       forwardRequest: (sessionId, cxid, type) => void forwardedPackets.push({ type, sessionId, cxid }),
       revalidate: ({ sessionId }) => void forwardedPackets.push({ type: "revalidate", sessionId, cxid: 0 }),
     };
@@ -52,17 +53,17 @@ export class LearnerHarness extends CoreHarness {
 
   commit(clientId: bigint, cxid: number, op: TxnOp): void {
     const header = { clientId, cxid, zxid: this.server.lastProcessedZxid + 1n, time: 5n, type: op.type };
-    this.server.learnerWrites?.onCommit({ header, op, digest: null });
+    this.server.asLearner.writes.onCommit({ header, op, digest: null });
     this.pump();
   }
 
   respondToSync(): void {
-    this.server.learnerWrites?.syncs.onResponse();
+    this.server.asLearner.writes.syncs.onResponse();
     this.pump();
   }
 
   respondToRevalidate(sessionId: bigint, isValid: boolean, barrierZxid = -1n): void {
-    this.server.revalidator?.onResponse(sessionId, isValid, barrierZxid);
+    this.server.asLearner.revalidator.onResponse(sessionId, isValid, barrierZxid);
     this.pump();
   }
 }

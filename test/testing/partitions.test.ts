@@ -22,6 +22,21 @@ const longSyncLimitOptions = { servers: 3, config: { syncLimit: 6000 } };
 const post = async (server: TestServer, path: string): Promise<unknown> =>
   (await fetch(server.control + path, { method: "POST", headers: { connection: "close" } })).json();
 
+describe("an election in a test server", () => {
+  for (const [behavior, config, expectedError] of [
+    ["disconnects the clients of followers by default", {}, undefined],
+    ["keeps them with zabra.keepConnections", { "zabra.keepConnections": true }, 0],
+  ] as const)
+    it(behavior, async () => {
+      await using server = await startTestServer({ servers: 3, config });
+      const [leader, follower] = sortLeaderFirst(server);
+      const client = await ClusterClient.connect(follower.connectString);
+      await leader.stop();
+      expect((await client.create("/after"))?.err).to.equal(expectedError);
+      client.close();
+    });
+});
+
 describe("a silent network partition", () => {
   it("buffers an isolated follower's traffic until the follower rejoins", async () => {
     await using server = await startTestServer(longSyncLimitOptions);

@@ -368,7 +368,7 @@ export class EnsembleVerifier {
     const core = this.#refreshCore();
     if (core?.role.kind !== "learner" || core.stopped) return callback(false);
     this.#pendingSyncs.add(callback);
-    core.learnerWrites?.syncs.register(() => {
+    core.asLearner.writes.syncs.register(() => {
       if (this.#pendingSyncs.delete(callback)) callback(true);
     });
     core.role.leader.forwardRequest(0n, 0, OpCode.sync, rootSyncRequest, null);

@@ -89,7 +89,7 @@ export const clientMetrics = {
   }),
   electionConnections: define("keyed counter", "election_connections", "zabra", {
     description:
-      "Client connections at the end of a role, with `zabra.keepConnections`. The key is `kept`, or the " +
+      "Client connections at the end of a role, unless `zabra.keepConnections` is off. The key is `kept`, or the " +
       "[reason](../design/failover.md#disconnects) for disconnecting the client.",
   }),
   authFailedCount: define("gauge", "auth_failed_count", "zk3.9", {

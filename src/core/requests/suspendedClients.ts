@@ -105,12 +105,11 @@ export class SuspendedClients implements ClientSuspension {
    */
   tryApply(txn: DecodedTxn): boolean {
     this.#dropOverflowingConnections();
-    const { sessions, learnerWrites } = this.server;
-    const connection = sessions.get(txn.header.clientId)?.connection ?? null;
+    const connection = this.server.sessions.get(txn.header.clientId)?.connection ?? null;
     if (connection === null) return false;
     const write = connection.peek();
     if (write?.isHeld === false && write.forwardedRequest?.cxid === txn.header.cxid) {
-      learnerWrites?.onCommit(txn);
+      this.server.asLearner.writes.onCommit(txn);
       return true;
     }
     // The session has ended or moved, or the write is queued behind a sync and would be submitted again.

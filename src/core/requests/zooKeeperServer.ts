@@ -1,4 +1,5 @@
 import { JuteReader } from "../../../protocol/jute/reader.ts";
+import { assert } from "../../util/assert.ts";
 import type { GssResult } from "../auth/sasl/gssapi.ts";
 import type { Clock } from "../clock.ts";
 import type { SnapshotSource } from "../storage/types.ts";
@@ -10,27 +11,26 @@ import {
 import { CoreContext } from "./coreContext.ts";
 import type { Effects } from "./effects.ts";
 import type { MemoryState } from "./limits/lowMemory.ts";
-import { SessionCloseLimiter } from "./limits/sessionCloseLimiter.ts";
-import { ContainerCleaner } from "./maintenance/containerAndTtlCleaner.ts";
 import { DigestVerifier } from "./maintenance/digestVerification.ts";
 import { OrphanedEphemeralCleaner } from "./maintenance/orphanedEphemerals.ts";
 import { CommitBarriers } from "./pipeline/commitBarriers.ts";
-import { Committer } from "./pipeline/committer.ts";
 import { ConnectHandler } from "./pipeline/connectHandler.ts";
 import { EagerAclWriteHandler } from "./pipeline/eagerAclCheck.ts";
-import { LeaderWriteHandler } from "./pipeline/leaderWriteHandler.ts";
-import { CxidGenerator, LearnerWriteHandler } from "./pipeline/learnerWriteHandler.ts";
+import type { LeaderWriteHandler } from "./pipeline/leaderWriteHandler.ts";
 import { LocalSessionHandler } from "./pipeline/localSessionHandler.ts";
 import { ReadHandler } from "./pipeline/readHandler.ts";
-import { ReadOnlyWriteHandler } from "./pipeline/readOnlyWriteHandler.ts";
 import { RequestDispatcher } from "./pipeline/requestDispatcher.ts";
-import { SessionRevalidator, SessionValidator } from "./pipeline/sessionValidation.ts";
-import { LinearizableReads, SyncTracker } from "./pipeline/syncAndLinearizableReads.ts";
-import { WritePipeline } from "./pipeline/writePipeline.ts";
+import type { WritePipeline } from "./pipeline/writePipeline.ts";
+import {
+  createRoleState,
+  isProposer,
+  type LeaderState,
+  type LearnerState,
+  type RoleState,
+} from "./roleState.ts";
 import type { ServerOptions } from "./serverOptions.ts";
 import type { Role } from "./serverRole.ts";
 import type { RecoveredState } from "./serverState.ts";
-import type { ExpiryListener } from "./sessions/sessionTracker.ts";
 import { RequestSampler } from "./telemetry/requestTracing.ts";
 
 /** Maximum number of sessions expired per tick, so that other work is not starved. */
@@ -49,24 +49,13 @@ const maxExpirationsPerTick = 250;
 export class ZooKeeperServer extends CoreContext {
   readonly connectHandler: ConnectHandler;
   readonly reads: ReadHandler;
-  /** Null unless this server is a leader or a learner. */
-  readonly linearizableReads: LinearizableReads | null;
+  readonly roleState: RoleState;
   readonly writePath: WritePipeline;
-  /** Proposes writes on a leader or standalone server. Null in every other role. */
-  readonly leaderWrites: LeaderWriteHandler | null;
-  /** Null unless this server is a learner. */
-  readonly learnerWrites: LearnerWriteHandler | null;
-  /** Validates session resumption on a leader or standalone server. Null in every other role. */
-  readonly sessionValidator: SessionValidator | null;
-  /** Null unless this server is a learner. */
-  readonly revalidator: SessionRevalidator | null;
   readonly #dispatcher: RequestDispatcher;
   readonly #sampler: RequestSampler;
-  /** Null if this server does not expire sessions. */
-  readonly #expiryListener: ExpiryListener<ClientConnection> | null;
+  /** Null unless local sessions are enabled. */
+  readonly #localSessionHandler: LocalSessionHandler | null;
   readonly #orphanCleaner: OrphanedEphemeralCleaner;
-  /** Null unless this server is a leader or standalone, because other roles do not remove containers. */
-  readonly #containerCleaner: ContainerCleaner | null;
   readonly #digestVerifier: DigestVerifier;
   readonly #reader = new JuteReader(new Uint8Array(0));
 
@@ -86,51 +75,18 @@ export class ZooKeeperServer extends CoreContext {
     const localSessionHandler = localSessions === null ? null : new LocalSessionHandler(this, localSessions);
     const readHandler = new ReadHandler(this, localSessionHandler);
     const commitBarriers = new CommitBarriers(this, readHandler);
-    const sessionValidator =
-      this.learnerSessions === null
-        ? new SessionValidator(
-            this,
-            commitBarriers,
-            () => this.writePath.getOutstanding(),
-            (sessionId, reason) => this.connectHandler.disconnectSession(sessionId, reason),
-          )
-        : null;
-    this.sessionValidator = sessionValidator;
-    const closeLimiter = new SessionCloseLimiter();
-    const committer = new Committer(this, commitBarriers, readHandler, closeLimiter, sessionValidator);
+    const roleState = createRoleState({
+      server: this,
+      reads: readHandler,
+      commitBarriers,
+      localSessionHandler,
+      random,
+      disconnectSession: (sessionId, reason) => this.connectHandler.disconnectSession(sessionId, reason),
+    });
+    const { writes } = roleState;
+    this.roleState = roleState;
     this.reads = readHandler;
-    this.writePath = new WritePipeline(this, committer);
-    this.leaderWrites =
-      sessionValidator === null
-        ? null
-        : new LeaderWriteHandler(
-            this,
-            readHandler,
-            localSessionHandler,
-            this.writePath,
-            closeLimiter,
-            sessionValidator,
-          );
-    if (role.kind === "learner") {
-      const syncs = new SyncTracker(role.leader, () => this.linearizableReads?.onBarrierComplete());
-      const cxidGenerator = new CxidGenerator(options.sessionServerId, random());
-      this.learnerWrites = new LearnerWriteHandler(
-        this,
-        readHandler,
-        localSessionHandler,
-        role.leader,
-        committer,
-        syncs,
-        cxidGenerator,
-      );
-      this.revalidator = new SessionRevalidator(this, role.leader, syncs);
-      this.linearizableReads = new LinearizableReads(this, readHandler, syncs);
-    } else {
-      this.learnerWrites = this.revalidator = null;
-      this.linearizableReads =
-        role.kind === "leader" ? new LinearizableReads(this, readHandler, role.readBarrier) : null;
-    }
-    const writes = this.leaderWrites ?? this.learnerWrites ?? new ReadOnlyWriteHandler(this);
+    this.writePath = roleState.writePath;
     const isEagerAclCheckEnabled =
       options.enableEagerAclCheck && (role.kind === "leader" || role.kind === "learner");
     const writeHandler = isEagerAclCheckEnabled
@@ -140,7 +96,7 @@ export class ZooKeeperServer extends CoreContext {
       this,
       commitBarriers,
       readHandler,
-      this.linearizableReads,
+      "linearizableReads" in roleState ? roleState.linearizableReads : null,
       writeHandler,
       localSessionHandler,
     );
@@ -150,18 +106,12 @@ export class ZooKeeperServer extends CoreContext {
       commitBarriers,
       localSessionHandler,
       writes,
-      sessionValidator,
-      this.revalidator,
+      isProposer(roleState) ? roleState.sessionValidator : null,
+      roleState.kind === "learner" ? roleState.revalidator : null,
       random,
     );
-
-    this.#expiryListener = this.leaderWrites ?? localSessionHandler;
+    this.#localSessionHandler = localSessionHandler;
     this.#digestVerifier = new DigestVerifier(this);
-    const { leaderWrites } = this;
-    this.#containerCleaner =
-      leaderWrites === null
-        ? null
-        : new ContainerCleaner(this.tree, options, clock, leaderWrites.deleteContainer.bind(leaderWrites));
   }
 
   // ---- inputs ----------------------------------------------------------------------------------------
@@ -268,13 +218,17 @@ export class ZooKeeperServer extends CoreContext {
     const expiryMs = Math.min(this.clock.monotonicMs, expiryLimitMs);
     this.runDeferredWork();
     this.leases.tick();
-    this.sessionValidator?.tick();
-    this.#orphanCleaner.closeBatch(maxExpirationsPerTick, (id) => this.leaderWrites?.closeSession(id));
-    if (this.sessions.nextDueMs <= expiryMs) this.sessionValidator?.extendWaitingSessions();
-    if (this.#expiryListener !== null)
-      this.sessions.expireDue(expiryMs, this.#expiryListener, maxExpirationsPerTick);
+    const { roleState } = this;
+    if (isProposer(roleState)) {
+      const { sessionValidator, writes } = roleState;
+      sessionValidator.tick();
+      this.#orphanCleaner.closeBatch(maxExpirationsPerTick, (id) => writes.closeSession(id));
+      if (this.sessions.nextDueMs <= expiryMs) sessionValidator.extendWaitingSessions();
+      this.sessions.expireDue(expiryMs, writes, maxExpirationsPerTick);
+    } else if (this.#localSessionHandler !== null)
+      this.sessions.expireDue(expiryMs, this.#localSessionHandler, maxExpirationsPerTick);
     this.connections.closeIdle(expiryMs);
-    if (!this.stopped) this.#containerCleaner?.tick();
+    if (!this.stopped && isProposer(roleState)) roleState.containerCleaner.tick();
     this.throttleQueue.tick();
     this.authThrottle.tick();
     this.#digestVerifier.tick();
@@ -289,11 +243,13 @@ export class ZooKeeperServer extends CoreContext {
   getNextDueMs(expiryLimitMs: number): number {
     if (this.#orphanCleaner.hasPending || this.hasDeferredWork) return this.clock.monotonicMs;
     const expiryMs = Math.min(this.sessions.nextDueMs, this.connections.nextDueMs);
+    const { roleState } = this;
     return Math.min(
       expiryMs <= expiryLimitMs ? expiryMs : Infinity,
       this.leases.nextDueMs,
-      this.sessionValidator?.nextDueMs ?? Infinity,
-      this.#containerCleaner?.nextDueMs ?? Infinity,
+      isProposer(roleState)
+        ? Math.min(roleState.sessionValidator.nextDueMs, roleState.containerCleaner.nextDueMs)
+        : Infinity,
       this.throttleQueue.nextDueMs,
       this.authThrottle.nextDueMs,
       this.#digestVerifier.nextDueMs,
@@ -304,6 +260,18 @@ export class ZooKeeperServer extends CoreContext {
   stop(): void {
     this.stopped = true;
     this.#commitBacklog();
+  }
+
+  /**
+   * Continues the in-flight requests after `stop()`, and ignores further writes from learners. Returns
+   * whether all are answered and every proposal is committed.
+   */
+  drain(): boolean {
+    this.writePath.close();
+    this.tick(-Infinity);
+    if (this.writePath.outstandingCount > 0) return false;
+    for (const connection of this.connections) if (connection.peek() !== null) return false;
+    return true;
   }
 
   /**
@@ -335,6 +303,23 @@ export class ZooKeeperServer extends CoreContext {
   }
 
   // ---- accessors for components and the I/O layer ------------------------------------------------------
+
+  /** The role's state, for callers that run only on a leader. */
+  get asLeader(): LeaderState {
+    assert(this.roleState.kind === "leader", "the server is not a leader");
+    return this.roleState;
+  }
+
+  /** The role's state, for callers that run only on a learner. */
+  get asLearner(): LearnerState {
+    assert(this.roleState.kind === "learner", "the server is not a learner");
+    return this.roleState;
+  }
+
+  /** Proposes writes on a leader or standalone server. Null in every other role. */
+  get leaderWrites(): LeaderWriteHandler | null {
+    return isProposer(this.roleState) ? this.roleState.writes : null;
+  }
 
   get outstandingProposals(): number {
     return this.writePath.outstandingCount;

@@ -153,11 +153,11 @@ export class LeaseRenewer {
   }
 
   tick(): void {
-    const { leases, clock, learnerWrites } = this.#server;
+    const { leases, clock, asLearner } = this.#server;
     const startMs = clock.monotonicMs;
     if (startMs < leases.renewalDueMs) return;
     const requests = leases.beginRenewal();
-    if (!this.isSupported) return learnerWrites?.syncs.send(() => leases.endRenewal(startMs));
+    if (!this.isSupported) return asLearner.writes.syncs.send(() => leases.endRenewal(startMs));
     // Request only the remainder of each session's timeout, so that renewals keep no idle session alive.
     const touches = requests.map(({ session: { id, timeoutMs }, touchMs }) => ({
       sessionId: id,
@@ -188,10 +188,10 @@ export class LeaseRenewer {
   }
 
   #confirmTouchesWithSync(touches: readonly Touch[]): void {
-    const { sessions, leases, clock, learnerWrites } = this.#server;
+    const { sessions, leases, clock, asLearner } = this.#server;
     const sentMs = clock.monotonicMs;
     const reportedSessions = touches.map(({ sessionId }) => sessions.get(sessionId));
-    learnerWrites?.syncs.send(() => {
+    asLearner.writes.syncs.send(() => {
       // Confirm only sessions that cannot have expired yet, because the leader silently ignores activity
       // reported for a session that is already expiring.
       for (const session of reportedSessions)

@@ -219,6 +219,7 @@ export class EnsembleMember
 
   onConnectionLost(sid: bigint): void {
     this.#deps.electionHistory.recordConnectionLoss(sid);
+    this.handleInput(() => this.peer.onElectionConnectionLost(sid));
   }
 
   onElectionFailure(failure: ElectionFailure): void {

@@ -13,13 +13,15 @@ const peerPorts = { quorum: 1, election: 2 };
 
 /**
  * Default settings for a short-lived test server. Any session timeout of 100 ms or more is granted, TTL
- * znodes are enabled, and a failed member is detected within one or two seconds.
+ * znodes are enabled, and a failed member is detected within one or two seconds. An election disconnects all
+ * clients, because the application under test must also work with ZooKeeper.
  */
 const defaultSettings: Readonly<Record<string, string | number | boolean>> = {
   tickTime: 100,
   initLimit: 100,
   syncLimit: 20,
   "zabra.leaderTimeoutMs": 0,
+  "zabra.keepConnections": false,
   minSessionTimeout: 100,
   maxSessionTimeout: 2 ** 31 - 1,
   extendedTypesEnabled: true,

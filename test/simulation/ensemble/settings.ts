@@ -201,7 +201,7 @@ function samplePeerOptions(
     observerReconnectDelayMs: sampler.pick("observer.reconnectDelayMs", 0, 300),
     maxTimeToWaitForEpochMs: sampler.pick("leader.maxTimeToWaitForEpoch", -1, 300),
     leaderTimeoutMs: sampler.pick("zabra.leaderTimeoutMs", 2 * tickTimeMs, 0, tickTimeMs),
-    keepConnections: sampler.pickMode("zabra.keepConnections"),
+    keepConnections: sampler.pickFlag("zabra.keepConnections", true),
     leaderServes: true,
     hasObserverMasters: sampler.pickFlag("observerMasterPort", true),
     readOnlyModeEnabled: sampler.pickMode("readonlymode.enabled"),

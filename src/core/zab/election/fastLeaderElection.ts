@@ -137,6 +137,8 @@ export class FastLeaderElection {
   readonly #latestLeaderBySid = new Map<bigint, bigint>();
   readonly #backoff: ResendBackoff;
   #isFinalizing = false;
+  /** When the election connection to the last elected leader was lost, unless it has voted since. */
+  #leaderLostMs = -Infinity;
   /** True if a vote has been counted in this round. */
   #hasCountedVote = false;
   #deadlineMs = Number.POSITIVE_INFINITY;
@@ -229,6 +231,8 @@ export class FastLeaderElection {
     this.#outOfElectionVotes.clear();
     this.#latestLeaderBySid.clear();
     this.#hasCountedVote = false;
+    // A reconfiguration also closes the election connections, so only a recent loss shows a failure.
+    if (this.#leaderLostMs < nowMs - this.#options.finalizeWaitMs) this.#leaderLostMs = -Infinity;
     // A notification may have advanced the round to the maximum long value, in which case the increment wraps
     // around, as in Java. This server then catches up again with the servers that are still in the maximum
     // round.
@@ -284,6 +288,7 @@ export class FastLeaderElection {
    * method.
    */
   handleNotification(sid: bigint, notification: ReceivedNotification, nowMs: number): void {
+    if (sid === this.#currentVote.leader) this.#leaderLostMs = -Infinity;
     if (this.#isVoter(sid)) this.#dataLossGuard.observe(sid, notification);
     if (this.#adoptNewerConfig(notification)) return;
     if (this.#reply(sid, notification)) return;
@@ -300,6 +305,30 @@ export class FastLeaderElection {
     this.#countVote(sid, notification, nowMs);
     if (this.#isLooking() && this.#shouldAbstain()) this.#withdrawVote(nowMs);
     this.#drainSelfNotifications(nowMs);
+    this.#decideIfUnanimous();
+  }
+
+  /** Called when the election connection to server `sid` is lost. */
+  onConnectionLost(sid: bigint, nowMs: number): void {
+    if (sid !== this.#currentVote.leader) return;
+    this.#leaderLostMs = nowMs;
+    this.#decideIfUnanimous();
+  }
+
+  /**
+   * Skips the finalize wait if the last leader has failed and all other voters agree on its successor,
+   * because no better proposal can arrive. DIFFERS: Apache ZooKeeper always waits.
+   */
+  #decideIfUnanimous(): void {
+    const lostSid = this.#currentVote.leader;
+    const { leader } = this.#proposal;
+    if (!this.#isFinalizing || !this.#isLooking() || this.#leaderLostMs === -Infinity) return;
+    if (leader === lostSid) return;
+    for (const sid of getVoters(this.#configs)) {
+      const isAwaited = sid !== lostSid && sid !== this.#electionState.sid;
+      if (isAwaited && this.#latestLeaderBySid.get(sid) !== leader) return;
+    }
+    this.#decide(this.#toVote(this.#proposal));
   }
 
   /** Tells `sid` which server this server proposes or has elected, in a notification with this version. */
@@ -600,6 +629,7 @@ export class FastLeaderElection {
     this.#currentVote = { ...vote, state: PeerState.LOOKING, version: 0 };
     this.#hasAbstained = this.#canBeMissingWrites() && this.#proposal.leader !== vote.leader;
     this.#isFinalizing = false;
+    this.#leaderLostMs = -Infinity;
     this.#stop();
     this.#selfNotifications = [];
     this.#listener.onDecided(this.#state, this.#currentVote);

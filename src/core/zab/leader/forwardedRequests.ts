@@ -84,7 +84,7 @@ export class LearnerRequestHandler {
     switch (type) {
       case PacketType.PING:
         if (server !== null) touchSessions(server, learner, data ?? emptyBytes);
-        if (learner.isParticipant) server?.sessionValidator?.onFollowerResponse();
+        if (learner.isParticipant) server?.asLeader.sessionValidator.onFollowerResponse();
         return this.#quorumPings.handleResponse(learner);
       case PacketType.REVALIDATE:
         return this.#handleRevalidate(server, learner, packet);
@@ -104,7 +104,7 @@ export class LearnerRequestHandler {
    * confirmation.
    */
   completeSyncs(): void {
-    this.#getServer()?.sessionValidator?.advance();
+    this.#getServer()?.asLeader.sessionValidator.advance();
     if (this.#pendingSyncs.length === 0) return;
     const { lastCommittedZxid } = this.#broadcast;
     const { completedTicket } = this.#quorumPings;
@@ -126,9 +126,9 @@ export class LearnerRequestHandler {
   #handleRevalidate(server: ZooKeeperServer | null, learner: LearnerHandler, packet: QuorumPacket): void {
     const request = decodeValidationRequest(packet);
     const { sessionId } = request;
-    const validator = server?.sessionValidator ?? null;
-    if (validator === null) return this.#learners.disconnect(learner, "received REVALIDATE before UPTODATE");
-    server?.metrics.counters.revalidateCount.add(1);
+    if (server === null) return this.#learners.disconnect(learner, "received REVALIDATE before UPTODATE");
+    const validator = server.asLeader.sessionValidator;
+    server.metrics.counters.revalidateCount.add(1);
     const queue = this.#revalidationsByLearner.get(learner) ?? new Fifo();
     this.#revalidationsByLearner.set(learner, queue);
     if (learner.supportsLeases && queue.length === 0)
@@ -163,14 +163,14 @@ export class LearnerRequestHandler {
     this.#reader.resetWithin(data ?? emptyBytes);
     const request = LearnerRequest.read(this.#reader);
     if (request.type === OpCode.sync) {
-      if (request.cxid === 0) server.sessionValidator?.onLocalResume(request.sessionId);
+      if (request.cxid === 0) server.asLeader.sessionValidator.onLocalResume(request.sessionId);
       return this.#handleSync(server, learner);
     }
     if (authinfo !== this.#cachedAuthinfo) {
       this.#cachedAuthinfo = authinfo;
       this.#authIds = (authinfo ?? []).map(({ scheme, id }) => ({ scheme: scheme ?? "", id: id ?? "" }));
     }
-    server.leaderWrites?.handleLearnerRequest(
+    server.asLeader.writes.handleLearnerRequest(
       learner,
       request,
       this.#authIds,

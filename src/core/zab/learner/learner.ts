@@ -627,7 +627,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
     const server = this.#activeServer;
     this.#reader.resetWithin(proposal.data);
     const txn = readTxn(this.#reader);
-    server.learnerWrites?.onCommit(txn);
+    server.asLearner.writes.onCommit(txn);
     this.#history.onCommitted(proposal);
     this.observerMaster?.onCommitted(proposal, designatedLeader);
     if (this.observerMaster !== null) server.recorder.counts.observedCommits++;
@@ -665,7 +665,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   }
 
   onRevalidateResponse(sessionId: bigint, isValid: boolean, barrierZxid: bigint): void {
-    this.#activeServer.revalidator?.onResponse(sessionId, isValid, barrierZxid);
+    this.#activeServer.asLearner.revalidator.onResponse(sessionId, isValid, barrierZxid);
   }
 
   onEcho(sentMs: number): void {
@@ -678,7 +678,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   }
 
   onSyncResponse(): void {
-    this.#activeServer.learnerWrites?.syncs.onResponse();
+    this.#activeServer.asLearner.writes.syncs.onResponse();
   }
 
   /** The client-facing server, which always exists once the broadcast phase has started. */

@@ -104,8 +104,8 @@ export class ObserverMasterRole {
           server.connections.orphanedWriteCount++;
           learner.send(packet);
         },
-        revalidate: (request, onResponse) => server.revalidator?.validate(request, onResponse),
-        registerSync: (onResponse) => server.learnerWrites?.syncs.register(onResponse),
+        revalidate: (request, onResponse) => server.asLearner.revalidator.validate(request, onResponse),
+        registerSync: (onResponse) => server.asLearner.writes.syncs.register(onResponse),
         supportsLease: () => learner.leases?.isSupported === true,
         requestLease: (touchTable, onResponse) => learner.leases?.request(touchTable, onResponse),
         isGlobalSession: (sessionId) => server.timeouts.has(sessionId),
@@ -116,8 +116,7 @@ export class ObserverMasterRole {
       () => this.#clock.monotonicMs,
     );
     learner.observerMaster = this.#master;
-    if (server.revalidator !== null)
-      server.revalidator.onResume = (id): void => this.#master?.onLocalResume(id);
+    server.asLearner.revalidator.onResume = (id): void => this.#master?.onLocalResume(id);
   }
 
   stop(reason: string): void {

@@ -189,12 +189,12 @@ export const electionSettings = {
   "zabra.keepConnections": {
     kind: "prop",
     type: "boolean",
-    default: false,
+    default: true,
     addedIn: "Zabra",
     description:
       "Whether the clients of followers and observers [keep their connections](../design/failover.md) " +
-      "through an election. Set it on every member. If `false`, an election disconnects all clients, as in " +
-      "ZooKeeper.",
+      "through an election, and a stopping member first answers its writes in flight. If `false`, both " +
+      "disconnect the clients at once, as in ZooKeeper. Test servers default to `false`.",
   },
   "leader.maxTimeToWaitForEpoch": {
     kind: "prop",

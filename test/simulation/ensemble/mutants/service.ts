@@ -10,9 +10,9 @@ import { listAllPaths } from "../../../harness/treeDump.ts";
 import { asDataTree } from "../../../harness/treeStorage.ts";
 import { replaceMethod, type Mutants } from "./mutant.ts";
 
-function skipReadBarrier({ linearizableReads }: ZooKeeperServer): void {
-  if (linearizableReads !== null)
-    replaceMethod(linearizableReads, "needsBarrier", (type) => type === OpCode.sync);
+function skipReadBarrier({ roleState }: ZooKeeperServer): void {
+  if ("linearizableReads" in roleState)
+    replaceMethod(roleState.linearizableReads, "needsBarrier", (type) => type === OpCode.sync);
 }
 
 /** Mutants that reply without first confirming that their tree contains all acknowledged writes. */
@@ -84,8 +84,9 @@ export const serviceMutants: Mutants = {
   },
   "a learner replies to a sync without contacting its leader": {
     faultKinds: ["slowLinks", "cutFromLeader", "cutOneWay"],
-    patchServer: ({ learnerWrites, reads }) => {
-      if (learnerWrites === null) return;
+    patchServer: ({ roleState, reads }) => {
+      if (roleState.kind !== "learner") return;
+      const learnerWrites = roleState.writes;
       const originalWrite = learnerWrites.write.bind(learnerWrites);
       replaceMethod(learnerWrites, "write", (connection, xid, type, reader, receivedMs, largeBytes) => {
         if (type === OpCode.sync) reads.read(connection, xid, type, reader, receivedMs, largeBytes);
@@ -94,8 +95,9 @@ export const serviceMutants: Mutants = {
     },
   },
   "a learner skips every other commit": {
-    patchServer: ({ learnerWrites }) => {
-      if (learnerWrites === null) return;
+    patchServer: ({ roleState }) => {
+      if (roleState.kind !== "learner") return;
+      const learnerWrites = roleState.writes;
       const originalOnCommit = learnerWrites.onCommit.bind(learnerWrites);
       let commitCount = 0;
       replaceMethod(learnerWrites, "onCommit", (txn) => {
@@ -177,8 +179,8 @@ export const serviceMutants: Mutants = {
   },
   "a follower closes a session when its client disconnects": {
     patchServer: (server) => {
-      const { learnerWrites } = server;
-      if (learnerWrites === null) return;
+      if (server.roleState.kind !== "learner") return;
+      const learnerWrites = server.roleState.writes;
       const originalOnDisconnect = server.onDisconnect.bind(server);
       replaceMethod(server, "onDisconnect", (connection) => {
         if (connection.sessionId !== 0n)
@@ -225,8 +227,8 @@ export const serviceMutants: Mutants = {
     },
   },
   "learners do not fire data watches": {
-    patchServer: ({ tree: { listener }, learnerWrites }) => {
-      if (learnerWrites !== null && listener !== null)
+    patchServer: ({ tree: { listener }, role }) => {
+      if (role.kind === "learner" && listener !== null)
         replaceMethod(listener, "onDataChange", () => undefined);
     },
   },

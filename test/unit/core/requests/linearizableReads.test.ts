@@ -32,11 +32,11 @@ function createLearner(options: HarnessOptions = {}) {
   let zxid = 0n;
   const commit = (clientId: bigint, cxid: number, op: TxnOp): void => {
     const header = { clientId, cxid, zxid: ++zxid, time: 5n, type: op.type };
-    harness.server.learnerWrites?.onCommit({ header, op, digest: null });
+    harness.server.asLearner.writes.onCommit({ header, op, digest: null });
     harness.pump();
   };
   const completeSync = (): void => {
-    harness.server.learnerWrites?.syncs.onResponse();
+    harness.server.asLearner.writes.syncs.onResponse();
     harness.pump();
   };
   const client = harness.accept();
@@ -120,7 +120,7 @@ describe("ZooKeeperServer with linearizableReads", () => {
       const xid = sendRead();
       expect(takeReplies(client)).to.deep.equal([]);
       readBarrier.completedTicket = readBarrier.requested;
-      harness.server.linearizableReads?.onBarrierComplete();
+      harness.server.asLeader.linearizableReads.onBarrierComplete();
       harness.pump();
       expect(takeReplies(client)).to.deep.equal([[xid, 0]]);
     }
@@ -136,7 +136,7 @@ describe("ZooKeeperServer with linearizableReads", () => {
     for (const letter of "abc") clients[0].create(`/${letter.repeat(100_000)}`);
     for (const client of clients) client.send(OpCode.getChildren, { path: "/", watch: false });
     readBarrier.completedTicket = readBarrier.requested;
-    harness.server.linearizableReads?.onBarrierComplete();
+    harness.server.asLeader.linearizableReads.onBarrierComplete();
     harness.pump();
     expect(clients.flatMap(takeReplies)).to.have.length(4);
     harness.advance(0);

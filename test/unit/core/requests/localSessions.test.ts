@@ -44,7 +44,7 @@ function createLearner(options: HarnessOptions): {
   const harness = new CoreHarness({ ...options, role });
   const commit = (zxid: bigint, clientId: bigint, cxid: number, op: TxnOp): void => {
     const header = { clientId, cxid, zxid, time: 5n, type: op.type };
-    harness.server.learnerWrites?.onCommit({ header, op, digest: null });
+    harness.server.asLearner.writes.onCommit({ header, op, digest: null });
     harness.pump();
   };
   return { harness, forwarded: forwardedRequests, revalidatedIds, commit };
@@ -246,7 +246,7 @@ describe("a local session", () => {
     const { harness, revalidatedIds } = createLearner(localSessionOptions);
     const client = harness.createSession();
     const resumedClient = reconnect(harness, client);
-    harness.server.learnerWrites?.syncs.onResponse();
+    harness.server.asLearner.writes.syncs.onResponse();
     harness.pump();
     expect(resumedClient.getConnectResponse().sessionId).to.equal(client.sessionId);
     expect([client.closeReason, revalidatedIds]).to.deep.equal(["client reconnected", []]);

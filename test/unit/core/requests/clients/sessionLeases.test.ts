@@ -36,12 +36,12 @@ function setUpLearner({ supportsLease = true, ownsZnode: hasEphemeralNode = true
   let zxid = 0n;
   const commit = (clientId: bigint, op: TxnOp): void => {
     const header = { clientId, cxid: 0, zxid: ++zxid, time: 5n, type: op.type };
-    harness.server.learnerWrites?.onCommit({ header, op, digest: null });
+    harness.server.asLearner.writes.onCommit({ header, op, digest: null });
     harness.pump();
   };
   const respondToRenewal = (rejectedTouches: Touch[] = []): void => {
     if (supportsLease) renewer.onResponse(TouchTable.encode(rejectedTouches));
-    else harness.server.learnerWrites?.syncs.onResponse();
+    else harness.server.asLearner.writes.syncs.onResponse();
     harness.pump();
   };
   renewer.onPing(0n, supportsLease);
@@ -85,7 +85,7 @@ function setUpLeader() {
     granter.tick();
     readBarrier.completedTicket = barrierCount;
     granter.onLeadershipConfirmed();
-    server.sessionValidator?.advance();
+    server.asLeader.sessionValidator.advance();
     harness.pump();
   };
   return { harness, client, learners, granter, confirmQuorum };
@@ -127,7 +127,7 @@ describe("session lease handling on a learner", () => {
     harness.clock.monotonicMs += 2 * timeoutMs;
     const op: TxnOp = { type: OpCode.closeSession, record: { paths2Delete: ["/lock"] } };
     const header = { clientId: client.sessionId, cxid: 0, zxid: 3n, time: 5n, type: op.type };
-    harness.server.learnerWrites?.onCommit({ header, op, digest: null });
+    harness.server.asLearner.writes.onCommit({ header, op, digest: null });
     expect([connection.phase, connection.out.length]).to.deep.equal(["closed", 0]);
   });
 
@@ -202,7 +202,7 @@ describe("session lease handling on a learner", () => {
       respondToRenewal();
     }
     tryRead(client);
-    harness.server.learnerWrites?.syncs.onResponse();
+    harness.server.asLearner.writes.syncs.onResponse();
     harness.pump();
     expect(client.takeReceived()).to.have.length(2);
   });

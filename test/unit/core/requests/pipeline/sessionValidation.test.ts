@@ -43,7 +43,7 @@ class LeaderHarness extends CoreHarness {
 
   confirm(): void {
     this.#readBarrier.completedTicket = this.#readBarrier.requested;
-    this.server.sessionValidator?.advance();
+    this.server.asLeader.sessionValidator.advance();
     this.pump();
   }
 
@@ -60,7 +60,7 @@ class LeaderHarness extends CoreHarness {
   /** Starts revalidating a session and returns an array that will receive the result. */
   revalidate(learner: object, sessionId = remoteSessionId, canHoldRequests = false): boolean[] {
     const results: boolean[] = [];
-    this.server.sessionValidator?.validate(
+    this.server.asLeader.sessionValidator.validate(
       { sessionId, timeoutMs: 10_000, canHoldRequests },
       learner,
       (isValid) => results.push(isValid),
@@ -98,7 +98,7 @@ describe("session resumption on a leader", () => {
     const { sessionId } = leader.createSession();
     const client = reconnect(leader, sessionId);
     leader.advance(1000);
-    leader.server.sessionValidator?.onFollowerResponse();
+    leader.server.asLeader.sessionValidator.onFollowerResponse();
     leader.advance(1000);
     leader.confirm();
     expect(client.getConnectResponse().sessionId).to.equal(sessionId);
@@ -355,11 +355,9 @@ describe("a request from a closing session", () => {
     const leader = new LeaderHarness({ maxEndedSessions: 2 });
     const sessionIds = [1n, 2n, 3n];
     for (const id of sessionIds) leader.revalidate(follower, id);
-    expect(sessionIds.map((id) => leader.server.sessionValidator?.isLateUpgrade(id, 0))).to.deep.equal([
-      false,
-      true,
-      true,
-    ]);
+    expect(
+      sessionIds.map((id) => leader.server.asLeader.sessionValidator.isLateUpgrade(id, 0)),
+    ).to.deep.equal([false, true, true]);
   });
 });
 

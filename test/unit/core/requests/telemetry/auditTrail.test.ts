@@ -90,7 +90,7 @@ describe("the audit log", () => {
           ? { type: OpCode.createSession, record: { timeOut: 10_000 } }
           : { type: OpCode.delete, record: { path: "/n8" } };
       const header = { clientId, cxid, zxid, time: 5n, type: op.type };
-      harness.server.learnerWrites?.onCommit({ header, op, digest: null });
+      harness.server.asLearner.writes.onCommit({ header, op, digest: null });
       harness.pump();
     };
     const client = harness.accept();

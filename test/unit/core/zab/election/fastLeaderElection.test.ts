@@ -115,6 +115,51 @@ class TestPeer {
   }
 }
 
+describe("FastLeaderElection after the leader has failed", () => {
+  /** Returns server 2, which follows server 3. */
+  function follow(sids: bigint[]): TestPeer {
+    const peer = new TestPeer(2n, { config: createMajorityConfig(sids) }).startElection();
+    for (const sid of sids) if (sid !== 2n) peer.receive(sid, { leader: 3n });
+    peer.election.tick(200);
+    expect(peer.decisions.splice(0)).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
+    return peer;
+  }
+  const vote = { leader: 2n, electionEpoch: 2n };
+
+  it("decides without the finalize wait once all other voters agree", () => {
+    const peer = follow([1n, 2n, 3n, 4n, 5n]);
+    peer.election.onConnectionLost(3n, 1000);
+    peer.startElection(1000);
+    for (const sid of [1n, 4n]) peer.receive(sid, vote, 1001);
+    expect(peer.decisions).to.deep.equal([]);
+    peer.receive(5n, vote, 1002);
+    expect(peer.decisions).to.deep.equal([[PeerState.LEADING, 2n]]);
+  });
+
+  it("ends the finalize wait when the connection to the leader is lost", () => {
+    const peer = follow([1n, 2n, 3n]).startElection(1000);
+    peer.receive(1n, vote, 1001);
+    expect(peer.decisions).to.deep.equal([]);
+    peer.election.onConnectionLost(3n, 1002);
+    expect(peer.decisions).to.deep.equal([[PeerState.LEADING, 2n]]);
+  });
+
+  it("waits for a leader whose connection was lost long before the election", () => {
+    const peer = follow([1n, 2n, 3n]);
+    peer.election.onConnectionLost(3n, 500);
+    peer.startElection(1000).receive(1n, vote, 1001);
+    expect(peer.decisions).to.deep.equal([]);
+  });
+
+  it("waits for a leader that has reconnected", () => {
+    const peer = follow([1n, 2n, 3n]);
+    peer.election.onConnectionLost(3n, 1000);
+    peer.receive(3n, { state: PeerState.LEADING }, 1000);
+    peer.startElection(1000).receive(1n, vote, 1001);
+    expect(peer.decisions).to.deep.equal([]);
+  });
+});
+
 describe("FastLeaderElection", () => {
   it("does not lead with the vote of a server that has since joined another leader", () => {
     const peer = new TestPeer(2n).startElection();
