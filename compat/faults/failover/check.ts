@@ -41,6 +41,8 @@ const { values } = parseArgs({
   },
 });
 
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+
 function parseCount(option: string, text: string, min: number): number {
   if (/^\d+$/.test(text) && Number(text) >= min) return Number(text);
   throw new Error(`--${option}: expected an integer of at least ${min}, but got ${text}`);
@@ -116,12 +118,12 @@ async function runFailover(ensemble: Ensemble, driver: FailoverDriver, fault: st
   for (const [key, count] of outcomes) totalByOutcome.set(key, (totalByOutcome.get(key) ?? 0) + count);
   observations.push(...results.map((result) => ({ ...result, fault })));
   const disturbed = results.filter(({ isDisturbed }) => isDisturbed);
-  console.log(
+  print(
     `${new Date().toISOString()} ${ensemble.voters.length} voters, ${fault} server ${leader.sid}: ` +
       `${disturbed.length} of ${results.length} clients disturbed, ` +
       `median gap ${Math.round(median(results.map(({ gapMs }) => gapMs)))} ms, ${formatOutcomes(outcomes)}`,
   );
-  for (const result of disturbed) console.log(`  ${describeDisturbance(result)}`);
+  for (const result of disturbed) print(`  ${describeDisturbance(result)}`);
 }
 
 async function runEnsemble(voterCount: number, faultSequence: readonly string[]): Promise<void> {
@@ -137,9 +139,9 @@ async function runEnsemble(voterCount: number, faultSequence: readonly string[])
     await ensemble.start();
     for (const fault of faultSequence) await runFailover(ensemble, driver, fault);
     await driver.close();
-    console.log(`${voterCount} voters: verified ${driver.verifiedWriteCount} writes`);
+    print(`${voterCount} voters: verified ${driver.verifiedWriteCount} writes`);
   } finally {
-    for (const violation of driver.violations.slice(0, maxPrintedViolations)) console.log(`  ${violation}`);
+    for (const violation of driver.violations.slice(0, maxPrintedViolations)) print(`  ${violation}`);
     await ensemble.kill();
     hosts.heal();
   }
@@ -166,7 +168,7 @@ printTable([
     }),
   ]),
 ]);
-console.log(`zk_election_connections: ${formatOutcomes(totalByOutcome)}`);
+print(`zk_election_connections: ${formatOutcomes(totalByOutcome)}`);
 const undisturbedCount = countUndisturbed(observations);
 report(
   observations.length > 0 && undisturbedCount * 100 >= observations.length * minUndisturbedPercent,
