@@ -1,17 +1,13 @@
 import type { Mutant, Mutants } from "./mutant.ts";
 
 const suspendedClientsFile = "requests/suspendedClients.ts";
+const keeperFile = "zab/peer/connectionKeeper.ts";
 
 function replace(file: string, before: string, after: string): Mutant {
   return { patches: [{ file, before, after }] };
 }
 
-const directed: Mutant = {
-  faultKinds: ["interruptWrites"],
-  settings: { variationRate: 0, "zabra.keepConnections": true },
-};
-
-/** Each mutant breaks one rule of docs/design/failover.md. The general ones specify no faults or settings. */
+/** Each mutant breaks one rule of docs/design/failover.md. */
 export const failoverMutants: Mutants = {
   "general: a kept connection ignores the session moves that its member has seen": replace(
     suspendedClientsFile,
@@ -32,28 +28,63 @@ export const failoverMutants: Mutants = {
       },
     ],
   },
-  "a dropped connection receives the output that was held for it": {
-    ...directed,
-    ...replace(suspendedClientsFile, "connection.isOutputHeld = true;", ""),
+  "general: a dropped connection receives the output that was held for it": replace(
+    suspendedClientsFile,
+    "connection.isOutputHeld = true;",
+    "",
+  ),
+  "general: connections are kept through a truncation or a snapshot": replace(
+    "zab/peer/peerTxnHistory.ts",
+    'this.data.dropSuspendedClients("history_replaced");',
+    "",
+  ),
+  // Three rules protect this case, so the mutant must break all of them.
+  "general: connections are kept within one epoch": {
+    patches: [
+      { file: keeperFile, before: "if (this.#moves?.epoch === leaderEpoch) {", after: "if (false) {" },
+      {
+        file: keeperFile,
+        before: "this.#moves = moves;",
+        after:
+          "if (moves?.epoch === this.#moves?.epoch) summary = { movedSessionIds: [] }; this.#moves = moves;",
+      },
+      {
+        file: "requests/sessions/sessionTracker.ts",
+        before: "session.owner ??= owner;",
+        after: "if (session.owner?.sid === owner.sid) session.owner = null; session.owner ??= owner;",
+      },
+    ],
   },
-  "connections are kept through a truncation or a snapshot": {
-    ...directed,
-    ...replace("zab/peer/peerTxnHistory.ts", 'this.data.dropSuspendedClients("history_replaced");', ""),
-  },
-  "a kept connection resubmits a logged write that is queued behind a sync": {
-    ...directed,
-    ...replace(
-      suspendedClientsFile,
-      'this.#drop(connection, "session_changed");\n    return false;',
-      "return false;",
-    ),
-  },
-  "a resubmitted write gains the credentials that its client added later": {
-    ...directed,
-    faultKinds: ["moveClients", "pauseLeader"],
-    workloads: ["logins"],
-    ...replace(suspendedClientsFile, "entry.forwardedRequest?.authIds !== connection.authIds", "false"),
-  },
+  "general: a kept connection resubmits a logged write that is queued behind a sync": replace(
+    suspendedClientsFile,
+    'this.#drop(connection, "session_changed");\n    return false;',
+    "return false;",
+  ),
+  "general: a resubmitted write gains the credentials that its client added later": replace(
+    suspendedClientsFile,
+    "entry.forwardedRequest?.authIds !== connection.authIds",
+    "false",
+  ),
+  "general: a suspended connection has no deadline": replace(
+    suspendedClientsFile,
+    "Math.min(leaderContactMs + waitMs, clock.monotonicMs + leaseMs)",
+    "Infinity",
+  ),
+  "general: the connection of a local session is kept": replace(
+    suspendedClientsFile,
+    "if (timeouts.get(connection.sessionId) !== connection.sessionTimeoutMs) return false;",
+    "",
+  ),
+  "general: a connection is kept although the throttler holds its requests": replace(
+    suspendedClientsFile,
+    "throttleQueue.isEnabled || ",
+    "",
+  ),
+  "general: connections stay suspended in read-only mode": replace(
+    "zab/peer/lookingState.ts",
+    'history.data.dropSuspendedClients("timeout")',
+    "undefined",
+  ),
   "general: a kept connection loses its unanswered requests": replace(
     suspendedClientsFile,
     "next.effects.unread(connection, frames);",
