@@ -128,13 +128,26 @@ describe("zabra.keepConnections", function () {
       for (let reply = await client.next(); reply !== null; reply = await client.next()) repliedCount++;
       const reader = await waitFor(
         "a member serves",
-        () => connect(learners[1]).catch(() => false),
+        () => connect(learners[1]).catch(() => undefined),
         pollOptions,
       );
       await reader.sync();
       const { body } = await reader.call(requests.getChildren("/w"));
       expect(repliedCount).to.be.above(0).and.equal(body.readInt32BE(0));
     });
+
+  it("sends a reply that waits for a lease before a follower stops", async () => {
+    const { learners } = await start();
+    const client = await connect(learners[0], 2000);
+    // Only a session that is older than 0.3 times its timeout needs a lease renewal.
+    const openedMs = performance.now();
+    while (performance.now() - openedMs < 700) await client.ping();
+    client.submit(requests.getChildren("/"));
+    client.submit(requests.create("/lock", "", CreateFlags.ephemeral));
+    await client.next();
+    await learners[0].stop();
+    expect((await client.next())?.err).to.equal(0);
+  });
 
   it("releases the clients of a member without a quorum, and logs their last connection", async () => {
     const { leader, learners } = await start();

@@ -270,7 +270,8 @@ export class ZooKeeperServer extends CoreContext {
     this.writePath.close();
     this.tick(-Infinity);
     if (this.writePath.outstandingCount > 0) return false;
-    for (const connection of this.connections) if (connection.peek() !== null) return false;
+    for (const connection of this.connections)
+      if (connection.peek() !== null || connection.isOutputHeld) return false;
     return true;
   }
 

@@ -5,7 +5,7 @@ import type { EpochKind } from "../storage/epochFiles.ts";
 import type { LearnerHandler } from "./leader/learnerHandler.ts";
 import type { DigestRecovery } from "./learner/digestMismatch.ts";
 import type { QuorumConfig } from "./quorum/quorumConfig.ts";
-import type { MoveCount, MoveSummary } from "./sessionMoves.ts";
+import type { MoveCount, MoveReport, MoveSummary } from "./sessionMoves.ts";
 
 /** Interval at which both sides log the progress of a long sync. */
 export const syncProgressIntervalMs = 10_000;
@@ -35,7 +35,7 @@ export interface ConnectionRetention {
    * Returns the moves that this member has seen in its last epoch. A learner calls this with its leader's
    * epoch before it acknowledges anything, and a leader calls it with null.
    */
-  reportMoves(leaderEpoch: number | null): MoveCount;
+  reportMoves(leaderEpoch: number | null): MoveReport;
   /**
    * Called before `onEstablished`. `moves` is the count of the new epoch. Both arguments are null if the
    * leader announces no moves.

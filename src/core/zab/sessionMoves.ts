@@ -3,11 +3,19 @@
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 
+const ackEpochBytes = 17;
+
 /** How many moves a member has seen in the epoch in which it last served clients. */
 export interface MoveCount {
   /** 0 if the member knows no count. */
   readonly epoch: number;
   count: number;
+}
+
+/** What a learner adds to its ACKEPOCH. */
+export interface MoveReport extends MoveCount {
+  /** Whether connections are waiting for the next role. A snapshot would disconnect them. */
+  readonly hasSuspendedClients: boolean;
 }
 
 /** The data of UPTODATE for a learner that has reported a `MoveCount`. */
@@ -18,13 +26,22 @@ export interface MoveSummary {
   readonly movedSessionIds: readonly bigint[] | null;
 }
 
-/** Encodes ACKEPOCH data. ZooKeeper and earlier Zabra releases read only `currentEpoch`. */
-export function encodeAckEpoch(currentEpoch: number, { epoch, count }: MoveCount): Uint8Array {
-  const writer = new JuteWriter(16);
+/** Encodes ACKEPOCH data. ZooKeeper and Zabra 0.1.0 read only `currentEpoch`. */
+export function encodeAckEpoch(currentEpoch: number, report: MoveReport): Uint8Array {
+  const writer = new JuteWriter(ackEpochBytes);
   writer.writeInt(currentEpoch);
-  writer.writeInt(epoch);
-  writer.writeLong(BigInt(count));
+  writer.writeInt(report.epoch);
+  writer.writeLong(BigInt(report.count));
+  writer.writeBoolean(report.hasSuspendedClients);
   return writer.view();
+}
+
+/** Returns null if the ACKEPOCH data has no report. */
+export function decodeMoveReport(data: Uint8Array): MoveReport | null {
+  if (data.length < ackEpochBytes) return null;
+  const reader = new JuteReader(data, 4);
+  const epoch = reader.readInt();
+  return { epoch, count: Number(reader.readLong()), hasSuspendedClients: reader.readBoolean() };
 }
 
 /** Returns null if the leader announces no moves. Throws JuteError if the data is malformed. */

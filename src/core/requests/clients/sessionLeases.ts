@@ -210,7 +210,10 @@ export class SessionLeases {
   getDeadlineMs(connection: ClientConnection): number {
     const { session, mayHoldLock } = connection;
     if (session === null || !(mayHoldLock || this.#needsLease(connection, session))) return Infinity;
-    return this.#getCloseDeadlineMs(connection, session);
+    const lease = this.#atRiskLeases.get(connection);
+    return lease === undefined
+      ? this.#getCloseDeadlineMs(connection, session)
+      : this.#getAtRiskDeadlineMs(connection, lease);
   }
 
   /**
@@ -416,19 +419,27 @@ export class SessionLeases {
    * connection.
    */
   #scheduleCheck(connection: ClientConnection, lease: LeaseState): void {
-    const { session, lastWriteMs, heldSinceMs } = lease;
-    const willTimeOutFirst = this.#willClientTimeOutFirst(connection, session, lastWriteMs);
-    if (willTimeOutFirst && heldSinceMs === null) {
+    if (
+      lease.heldSinceMs === null &&
+      this.#willClientTimeOutFirst(connection, lease.session, lease.lastWriteMs)
+    ) {
       this.#atRiskLeases.delete(connection);
       return;
     }
-    const timeoutMs = this.#getTimeoutMs(connection);
-    let closeDeadlineMs = this.#getCloseDeadlineMs(connection, session);
-    // A client that has not learned of its lock may wait for as long as its own read timeout.
-    const waitMs = (connection.mayHoldLock ? roundTripRatio : 1 - holdAgeRatio) * timeoutMs;
-    if (willTimeOutFirst && heldSinceMs !== null)
-      closeDeadlineMs = Math.max(closeDeadlineMs, heldSinceMs + waitMs);
-    lease.dueMs = Math.min(closeDeadlineMs, this.#state.clock.monotonicMs + roundTripRatio * timeoutMs);
+    const recheckMs = this.#state.clock.monotonicMs + roundTripRatio * this.#getTimeoutMs(connection);
+    lease.dueMs = Math.min(this.#getAtRiskDeadlineMs(connection, lease), recheckMs);
     this.#nextDueMs = Math.min(this.#nextDueMs, lease.dueMs);
+  }
+
+  #getAtRiskDeadlineMs(
+    connection: ClientConnection,
+    { session, lastWriteMs, heldSinceMs }: LeaseState,
+  ): number {
+    const deadlineMs = this.#getCloseDeadlineMs(connection, session);
+    if (heldSinceMs === null || !this.#willClientTimeOutFirst(connection, session, lastWriteMs))
+      return deadlineMs;
+    // A client that has not learned of its lock may wait for as long as its own read timeout.
+    const waitRatio = connection.mayHoldLock ? roundTripRatio : 1 - holdAgeRatio;
+    return Math.max(deadlineMs, heldSinceMs + waitRatio * this.#getTimeoutMs(connection));
   }
 }

@@ -47,8 +47,8 @@ class EarlyVoteBuffer<Vote> {
 }
 
 /**
- * Maximum vote resend interval for a server without data or with a different member list, which can discover
- * a new leader only by resending its vote.
+ * Maximum vote resend interval for a non-voter, and for a server without data or with a different member
+ * list. These can discover a new leader only by resending their votes.
  */
 const maxLeaderPollIntervalMs = 2000;
 
@@ -555,7 +555,9 @@ export class FastLeaderElection {
       if (canVote && this.#isPreferred(candidate, this.#proposal)) this.#proposal = toCandidate(candidate);
     if (isNewRound || this.#proposal !== previousProposal) this.#broadcast(nowMs);
     if (!canVote || !this.#roundVotes.hasQuorumFor(this.#toVote(this.#proposal), this.#configs)) return;
-    if (this.conflictingVoters.length > 0) return;
+    // LOOKING voters send a non-voter the result of their previous election, which names the failed leader.
+    // DIFFERS: a ZooKeeper observer dials that leader, and waits for initLimit if the leader is frozen.
+    if (this.conflictingVoters.length > 0 || !this.#isVoter(this.#electionState.sid)) return;
     assert(
       !this.#isPreferred(initialProposal, this.#proposal),
       "a voter must not support a candidate whose log is behind its own",
@@ -617,7 +619,8 @@ export class FastLeaderElection {
 
   #resetTimeout(nowMs: number): void {
     this.#isFinalizing = false;
-    const isPolling = this.#electionState.currentEpoch <= 0n || this.#memberListGuard.hasReports;
+    const { sid, currentEpoch } = this.#electionState;
+    const isPolling = currentEpoch <= 0n || this.#memberListGuard.hasReports || !this.#isVoter(sid);
     this.#deadlineMs = this.#backoff.getNextResendMs(nowMs, isPolling);
   }
 

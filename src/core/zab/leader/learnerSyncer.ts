@@ -100,6 +100,8 @@ export interface SyncSource {
   getNewLeaderConfig(): QuorumConfig;
   /** Whether a server that connects as an observer votes in a proposed configuration. */
   isPendingVoter?(sid: bigint): boolean;
+  /** Whether the learner keeps connections, in which case it is only a few seconds behind. */
+  hasSuspendedClients?(learner: LearnerHandler): boolean;
   /** Called when the sync begins. The learner discards any transactions after `committedZxid`. */
   onSyncStart?(learner: LearnerHandler, committedZxid: bigint): void;
   /** Called when every commit has been queued for the learner, just before NEWLEADER. */
@@ -173,7 +175,8 @@ export class LearnerSyncer {
     this.#retryBySid.delete(sid);
     if (forceSnapshot || peerZxid >= minZxid || retry?.kind === "SNAP") return this.#sendSync(learner, null);
     const hasSavedSnapshot = retry !== undefined && retry.peerZxid !== peerZxid;
-    this.#getReader(learner, peerZxid).canServeDiff(peerZxid, minZxid, hasSavedSnapshot, (canServe) => {
+    const isAnySize = hasSavedSnapshot || this.#source.hasSuspendedClients?.(learner) === true;
+    this.#getReader(learner, peerZxid).canServeDiff(peerZxid, minZxid, isAnySize, (canServe) => {
       if (learner.isClosed) return;
       if (!canServe) this.#closeReader(learner);
       this.#sendSync(learner, canServe ? minZxid : null);

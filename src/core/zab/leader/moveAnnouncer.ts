@@ -1,7 +1,6 @@
-import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { PacketType } from "../../../../protocol/records/quorum.ts";
-import type { MoveCount, MoveSummary } from "../sessionMoves.ts";
+import { decodeMoveReport, type MoveCount, type MoveReport, type MoveSummary } from "../sessionMoves.ts";
 import type { LearnerConnections } from "./learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "./learnerHandler.ts";
 
@@ -17,7 +16,7 @@ export class MoveAnnouncer {
   readonly #previousEpoch: number;
   readonly #maxMoves: number;
   readonly #learners: LearnerConnections;
-  readonly #reportByLearner = new WeakMap<LearnerHandler, MoveCount>();
+  readonly #reportByLearner = new WeakMap<LearnerHandler, MoveReport>();
   /** An upper bound on the confirmed moves of the previous epoch, or Infinity if there is no proof. */
   #requiredCount = Infinity;
   #movedSessionIds: bigint[] = [];
@@ -36,9 +35,12 @@ export class MoveAnnouncer {
 
   /** Records the count in a learner's ACKEPOCH, if it has one. */
   onAckEpoch(learner: LearnerHandler, data: Uint8Array): void {
-    if (data.length < 16) return;
-    const reader = new JuteReader(data, 4);
-    this.#reportByLearner.set(learner, { epoch: reader.readInt(), count: Number(reader.readLong()) });
+    const report = decodeMoveReport(data);
+    if (report !== null) this.#reportByLearner.set(learner, report);
+  }
+
+  hasSuspendedClients(learner: LearnerHandler): boolean {
+    return this.#reportByLearner.get(learner)?.hasSuspendedClients === true;
   }
 
   /**

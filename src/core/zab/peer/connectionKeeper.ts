@@ -2,7 +2,7 @@ import type { Clock } from "../../clock.ts";
 import { dropConnection, SuspendedClients } from "../../requests/suspendedClients.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { ConnectionRetention } from "../roleInterfaces.ts";
-import type { MoveCount, MoveSummary } from "../sessionMoves.ts";
+import type { MoveCount, MoveReport, MoveSummary } from "../sessionMoves.ts";
 import type { PeerData } from "./peerData.ts";
 
 /**
@@ -48,7 +48,7 @@ export class ConnectionKeeper implements ConnectionRetention {
       dropConnection(server, connection, isLearner ? learnerReason : "leader_role");
   }
 
-  reportMoves(leaderEpoch: number | null): MoveCount {
+  reportMoves(leaderEpoch: number | null): MoveReport {
     if (this.#moves?.epoch === leaderEpoch) {
       // The leader may still hold the forwarded writes, and this member is about to acknowledge proposals
       // without receiving the moves that precede them.
@@ -56,7 +56,11 @@ export class ConnectionKeeper implements ConnectionRetention {
       this.#data.dropSuspendedClients("no_proof");
     }
     // After a later NEWLEADER, that epoch may have been established without this member serving in it.
-    return this.#moves?.epoch === this.#data.epochs.current ? { ...this.#moves } : { epoch: 0, count: 0 };
+    const moves = this.#moves?.epoch === this.#data.epochs.current ? this.#moves : { epoch: 0, count: 0 };
+    return {
+      ...moves,
+      hasSuspendedClients: (this.#data.suspendedClients?.clients.connections.size ?? 0) > 0,
+    };
   }
 
   prepareRole(moves: MoveCount | null, summary: MoveSummary | null, isLeader: boolean): void {

@@ -66,6 +66,18 @@ describe("SuspendedClients", () => {
     expect(client.isClosed).to.equal(true);
   });
 
+  it("keeps an old session whose first ephemeral znode is waiting for a lease", () => {
+    const harness = new LearnerHarness({}, true);
+    harness.server.leases.enable();
+    const client = harness.openSession();
+    harness.clock.monotonicMs += 60_000;
+    client.send(OpCode.create, { path: "/lock", data: null, acl, flags: 1 });
+    harness.commit(client.sessionId, harness.lastCxid, createOp("/lock", true));
+    expect(client.connection.isOutputHeld).to.equal(true);
+    suspend(harness).tick();
+    expect(client.isClosed).to.equal(false);
+  });
+
   it("measures the wait on the member's clock, not on the server's", () => {
     const harness = new LearnerHarness();
     openLockHolder(harness);

@@ -458,6 +458,29 @@ describe("FastLeaderElection", () => {
     expect(peer.decisions).to.deep.equal([[PeerState.OBSERVING, 3n]]);
   });
 
+  it("does not take the previous result of LOOKING voters for a decision as an observer, and keeps asking", () => {
+    const { election, decisions } = new TestPeer(9n, { isParticipant: false }).startElection();
+    const previousResult = {
+      leader: 3n,
+      zxid: 5n,
+      electionEpoch: 2n,
+      peerEpoch: 1n,
+      state: PeerState.LOOKING,
+    };
+    for (let count = 0, nowMs = 0; count < 10; count++) {
+      for (const sid of [1n, 2n])
+        election.handleNotification(
+          sid,
+          { ...previousResult, version: notificationVersion, config: "", senderConfig: null },
+          nowMs,
+        );
+      expect(election.deadlineMs - nowMs).to.be.at.most(2000);
+      nowMs = election.deadlineMs;
+      election.tick(nowMs);
+    }
+    expect(decisions).to.deep.equal([]);
+  });
+
   it("proposes no candidate while it is not a voter in the configuration", () => {
     const peer = new TestPeer(4n).startElection();
     expect(peer.takeSent()[0]).to.equal(`1: ${noVote} 5 1 1`);

@@ -91,6 +91,12 @@ export class LeaderFixture {
      */
     let closeReason: string | null = null;
     return {
+      retention: {
+        reportMoves: () => ({ epoch: 0, count: 0, hasSuspendedClients: false }),
+        prepareRole: () => undefined,
+        resumeClients: () => undefined,
+        onMove: () => undefined,
+      },
       flushToLearner: () => undefined,
       closeLearner: (handler) => {
         this.closedConnections.push(`${handler.sid}: ${closeReason}`);

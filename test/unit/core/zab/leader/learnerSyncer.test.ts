@@ -4,6 +4,7 @@ import { AckEpoch, PacketType } from "../../../../../protocol/records/quorum.ts"
 import { maxCachedBytes } from "../../../../../src/core/zab/leader/learnerBacklog.ts";
 import type { LearnerHandler } from "../../../../../src/core/zab/leader/learnerHandler.ts";
 import { maxBacklogGrowthBytes } from "../../../../../src/core/zab/leader/learnerSyncer.ts";
+import { encodeAckEpoch } from "../../../../../src/core/zab/sessionMoves.ts";
 import { epochZxid, openSession, startEstablishedLeader, type LeaderFixture } from "./leaderFixture.ts";
 
 describe("LearnerSyncer", () => {
@@ -34,10 +35,9 @@ describe("LearnerSyncer", () => {
   }
 
   /** Connects server 3, and leaves the leader's first log read pending. */
-  function startSync(zxid: bigint): LearnerHandler {
+  function startSync(zxid: bigint, data = AckEpoch.encode({ currentEpoch: 0 })): LearnerHandler {
     const learner = fixture.connectLearner(3n);
     fixture.takePackets(learner);
-    const data = AckEpoch.encode({ currentEpoch: 0 });
     fixture.leader.learners.handlePacket(learner, { type: PacketType.ACKEPOCH, zxid, data, authinfo: null });
     return learner;
   }
@@ -105,6 +105,21 @@ describe("LearnerSyncer", () => {
     expect(runInterruptedSync(epochZxid + 601n)).to.equal("DIFF");
     expect(runInterruptedSync(epochZxid + 601n)).to.equal("SNAP");
   });
+
+  for (const [hasSuspendedClients, kind] of [
+    [true, "DIFF"],
+    [false, "SNAP"],
+  ] as const)
+    it(`chooses ${kind} above snapshotSizeFactor for a learner ${hasSuspendedClients ? "with" : "without"} suspended clients`, () => {
+      fixture.isDiffTooLarge = true;
+      commitWrites(600);
+      const learner = startSync(
+        epochZxid + 2n,
+        encodeAckEpoch(0, { epoch: 0, count: 0, hasSuspendedClients }),
+      );
+      fixture.completeDiskOps();
+      expect(fixture.takePacketSummaries(learner)[0]).to.match(new RegExp(`^${kind} `));
+    });
 
   it("sends a snapshot after the logs have failed during a DIFF", () => {
     commitWrites(600);
