@@ -320,7 +320,7 @@ export const commandTopics: Readonly<
     notes: [
       "The command reports each problem with the safest next step. Without --repair, it is read-only and " +
         "safe to use while the server is running. It checks the data with the server's own recovery code, " +
-        "and supports data directories from Apache ZooKeeper 3.4 to 3.9.",
+        "and supports data directories from Apache ZooKeeper 3.4 to 3.10.",
     ],
     values: {
       title: "Targets",

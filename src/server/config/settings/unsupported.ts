@@ -4,7 +4,7 @@ import type { SettingDeclarations } from "./declaration.ts";
 const reasons = {
   observerPersistence: "observers always write a transaction log and snapshots, as voters do",
   noMessageTracker: "Zabra does not implement the message tracker, a debugging aid in ZooKeeper's leader",
-  noPathStats: "Zabra does not collect per-path statistics",
+  noPathStats: "the AdminServer command hot_paths reports the busiest paths, and needs no settings",
   immediateSync:
     "writes are flushed as soon as the disk is idle, and writes that arrive during a flush share the " +
     "next fsync",

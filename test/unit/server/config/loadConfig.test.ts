@@ -504,7 +504,7 @@ describe("loadConfig", () => {
       [
         "a setting that has no effect",
         "pathStats.enabled=true",
-        /pathStats.enabled=true has no effect: Zabra does not collect per-path statistics/,
+        /pathStats.enabled=true has no effect: the AdminServer command hot_paths reports/,
       ],
       ["a setting that has no effect but is set to its default", "pathStats.enabled=false", null],
       ["Java thread pool settings", "nio.numWorkerThreads=5\ncommitProcessor.numWorkerThreads=2", null],
