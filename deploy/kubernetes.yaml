@@ -138,7 +138,7 @@ spec:
           env:
             - name: ZABRA_STATEFULSET
               value: zookeeper
-            # Read at each container start. See "Copying the volumes" in docs/deploying.md.
+            # Read at each container start. See "Copying the volumes" in docs/reference/kubernetes.md.
             - name: ZABRA_ADOPT_VOLUMES
               valueFrom: { configMapKeyRef: { name: zookeeper-adopt-volumes, key: enabled, optional: true } }
             # Used in the commands that the log and `zabra doctor` suggest.

@@ -96,6 +96,7 @@ for system in kafka solr; do
   is_selected systems && run_check npx tsx compat/systems/check.ts "$system"
 done
 is_selected packages && run_check npm run --silent compat:managers
+is_selected packages && run_check npx tsx compat/deployments/manual/sizing.ts
 is_selected packages && run_check compat/tools/testing/lint/run --all
 is_selected packages && run_check bash -c 'npm run --silent release -- package file platform-packages portable-packages &&
   npx tsx compat/tools/testing/guide.ts --from dist/release'
@@ -132,6 +133,7 @@ is_selected ensemble && run_check npx tsx compat/faults/ensemble/multiAddress.ts
 is_selected ensemble && run_check npx tsx compat/faults/ensemble/addressChanges.ts --lag 6000 --most 10000
 is_selected ensemble && run_check npx tsx compat/faults/ensemble/scale.ts
 is_selected ensemble && run_check npx tsx compat/deployments/deploy/scaling.ts --all
+is_selected ensemble && run_check npx tsx compat/deployments/manual/membership.ts
 is_selected ensemble && run_check npm run --silent compat:stalls
 is_selected ensemble && run_check npx tsx compat/faults/ensemble/rollingUpgrade.ts
 is_selected ensemble && run_check npm run --silent compat:migrate

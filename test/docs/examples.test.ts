@@ -36,15 +36,12 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
   "docs/client.md": clientExamples,
   "docs/client/recipes.md": clientExamples,
   "docs/client/worker-service.md": { checks: ["test/client-library/workerService.test.ts"] },
-  "docs/compat.md": { reason: "The commands start checks, which .ci/run and scripts/nightly.sh run." },
   "docs/configuration.md": manualCheck,
   "docs/console.md": manualCheck,
   "docs/deploying.md": {
     checks: [
       "compat/deployments/deploy/manual.ts",
-      "compat/deployments/containers/chartExamples.ts",
       "compat/deployments/containers/compose.ts",
-      "compat/deployments/containers/copiedVolumes.ts",
       "compat/deployments/containers/installExamples.ts",
     ],
   },
@@ -52,13 +49,17 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
   "docs/disaster-recovery.md": {
     checks: ["compat/deployments/manual/backup.ts", "compat/deployments/containers/disasterRecovery.ts"],
   },
-  "docs/embedding.md": clientExamples,
+  "docs/embedding.md": {
+    checks: ["test/client-library/docExamples.test.ts", "test/docs/permissionModel.test.ts"],
+  },
   "docs/getting-started.md": manualCheck,
   "docs/installing.md": {
     checks: ["compat/deployments/deploy/manual.ts", "compat/deployments/containers/installExamples.ts"],
   },
+  "docs/kubernetes.md": { checks: ["compat/deployments/containers/chartExamples.ts"] },
   "docs/local-ensemble.md": manualCheck,
   "docs/logging.md": manualCheck,
+  "docs/membership.md": { checks: ["compat/deployments/manual/membership.ts"] },
   "docs/migrating.md": { checks: ["compat/deployments/manual/migrating.ts"] },
   "docs/monitoring/README.md": manualCheck,
   "docs/observing.md": manualCheck,
@@ -66,20 +67,34 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
   "docs/reference/cli.md": {
     reason: "The examples name the reader's files and hosts. test/unit/cli/help.test.ts parses each of them.",
   },
+  "docs/reference/debian-package.md": { checks: ["compat/deployments/containers/installExamples.ts"] },
   "docs/reference/javascript-api/client.md": declarations,
   "docs/reference/javascript-api/protocol.md": declarations,
   "docs/reference/javascript-api/testing.md": declarations,
   "docs/reference/javascript-api/zabra.md": declarations,
+  "docs/reference/kubernetes.md": {
+    checks: [
+      "compat/deployments/containers/chartExamples.ts",
+      "compat/deployments/containers/copiedVolumes.ts",
+    ],
+  },
+  "docs/reference/migration.md": { checks: ["compat/deployments/manual/migrating.ts"] },
   "docs/reference/test-api.md": testingGuide,
   "docs/reliability.md": { reason: "The commands start checks, which .ci/run and scripts/nightly.sh run." },
   "docs/securing.md": { checks: ["compat/deployments/manual/securing.ts"] },
   "docs/shell.md": manualCheck,
+  "docs/sizing.md": { checks: ["compat/deployments/manual/sizing.ts"] },
+  "docs/tested-software.md": {
+    reason: "The commands start checks, which .ci/run and scripts/nightly.sh run.",
+  },
   "docs/testing.md": testingGuide,
   "docs/testing/client-bugs.md": testingGuide,
   "docs/testing/parallel.md": {
     checks: ["compat/tools/testing/guide.ts", "compat/deployments/package/check.ts"],
   },
-  "docs/troubleshooting.md": manualCheck,
+  "docs/troubleshooting.md": {
+    checks: ["compat/deployments/manual/check.ts", "test/docs/sessionExpiry.test.ts"],
+  },
   "docs/upgrading.md": manualCheck,
 };
 

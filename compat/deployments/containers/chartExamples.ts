@@ -12,7 +12,6 @@ import { execCommand } from "./kubernetesTools.ts";
 /* Runs the manual's examples for the chart, in the order in which a new user meets them. */
 
 const chartPage = "deploy/chart/README.md";
-const deployingPage = "docs/deploying.md";
 const registry = "registry.test";
 
 export async function checkChartExamples(ensemble: Ensemble): Promise<void> {
@@ -42,7 +41,7 @@ export async function checkChartExamples(ensemble: Ensemble): Promise<void> {
   await check("the --force-conflicts example returns the size to Helm after kubectl scale", async () => {
     await ensemble.kubectl("scale", "statefulset/zookeeper", "--replicas=4");
     await ensemble.waitForMembers(4);
-    await runExample(deployingPage, "--force-conflicts");
+    await runExample("docs/reference/kubernetes.md", "--force-conflicts");
     await ensemble.waitForMembers(3);
   });
   await check("the volume repair example gives a server new volumes and a copy of the data", async () => {
@@ -50,7 +49,7 @@ export async function checkChartExamples(ensemble: Ensemble): Promise<void> {
       ensemble.kubectl("get", "pvc", "data-zookeeper-2", "--output=jsonpath={.spec.volumeName}");
     await ensemble.withClient((zk) => zk.create("/app"));
     const oldVolume = await getVolume();
-    await runExample(deployingPage, "kubectl delete --wait=false pvc");
+    await runExample("docs/kubernetes.md", "kubectl delete --wait=false pvc");
     await ensemble.waitForMembers(3);
     assert.notEqual(await getVolume(), oldVolume);
     await ensemble.withClient((zk) => zk.get("/app"), 2);

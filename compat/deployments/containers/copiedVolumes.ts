@@ -54,8 +54,8 @@ async function copyVolumes(source: Ensemble, target: Ensemble): Promise<void> {
 
 export async function checkCopiedVolumes(production: Ensemble): Promise<void> {
   const staging = production.withNamespace("staging");
-  const [adoptCommand, cleanupCommand] = readCodeBlocks("docs/deploying.md", "sh").filter((block) =>
-    block.includes("-adopt-volumes"),
+  const [adoptCommand, cleanupCommand] = readCodeBlocks("docs/reference/kubernetes.md", "sh").filter(
+    (block) => block.includes("-adopt-volumes"),
   );
   await check("pods on copied volumes refuse to start and log the command to adopt them", async () => {
     await installChart(production);

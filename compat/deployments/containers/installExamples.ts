@@ -22,6 +22,8 @@ const env = { ...(await prepareBuildEnv()), DEBFULLNAME: "Test Build", DEBEMAIL:
 const zkCli = "/usr/share/zookeeper/bin/zkCli.sh";
 
 const findExample = (marker: string): string => findShellExample("docs/installing.md", marker);
+const findDebianExample = (marker: string): string =>
+  findShellExample("docs/reference/debian-package.md", marker);
 const runScript = (script: string, prefix: readonly string[] = [], ...args: string[]): Promise<string> =>
   run([...prefix, "bash", "-ec", script, "bash", ...args], { cwd: checkoutCopy, env });
 
@@ -91,7 +93,7 @@ await check("the Debian examples replace zookeeperd, and then remove ZooKeeper a
   await runScript(selectCommands(debExample, "npm "));
   await withZookeeperd("replaced", async (machine) => {
     await machine.exec(installCommand);
-    await machine.exec(findExample("apt remove --autoremove"));
+    await machine.exec(findDebianExample("apt remove --autoremove"));
     await assert.rejects(machine.exec("command -v java"));
   });
 });
@@ -100,7 +102,7 @@ await check("the update-alternatives example finishes an installation after zook
   withZookeeperd("removed", async (machine) => {
     await machine.exec("apt remove zookeeper");
     await assert.rejects(machine.exec(installCommand), /update-alternatives/);
-    await machine.exec(findExample("update-alternatives"));
+    await machine.exec(findDebianExample("update-alternatives"));
   }),
 );
 

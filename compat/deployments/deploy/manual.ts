@@ -2,6 +2,7 @@
 // root directory in which the package is installed with npm.
 //
 //   npx tsx compat/deployments/deploy/manual.ts
+import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   cpSync,
@@ -16,6 +17,7 @@ import { hostname, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { repoRoot } from "../../harness/paths.ts";
+import { readShellBlocksBySection } from "../manual/commands.ts";
 
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-manual-"));
 const hostRoot = join(tempDir, "root");
@@ -26,7 +28,7 @@ function extractCommands(page: string, heading: string): string {
   const [, section = ""] = text.split(`\n## ${heading}\n`);
   const blocks = [...section.split("\n## ")[0].matchAll(/^```sh\n(.*?)^```$/gms)].map(([, lines]) => lines);
   if (blocks.length === 0) throw new Error(`${page} has no commands under the heading ${heading}`);
-  return blocks.join("\n# next block\n");
+  return blocks.join("\n");
 }
 
 /** Creates the root directory of a Debian host that has Node installed but not Zabra. */
@@ -128,10 +130,15 @@ await checkStep("systemd: the unit starts without a quorum as long as the config
 });
 
 await checkStep("scripts: ZooKeeper's scripts can be restored even after being replaced twice", () => {
-  const [installCommands = "", rollbackCommands = ""] = extractCommands(
-    "deploying.md",
-    "ZooKeeper's scripts",
-  ).split("# next block");
+  const findMigrationCommands = (heading: string): string =>
+    readShellBlocksBySection("docs/migrating.md")
+      .get(heading)
+      ?.find((block) => block.includes("bin-apache")) ??
+    assert.fail(`"${heading}" does not link the scripts`);
+  const installCommands = `ZK_HOME=/opt/zookeeper
+    ${findMigrationCommands("Migrate a standalone server")}
+    ${extractCommands("deploying.md", "ZooKeeper's scripts")}`;
+  const rollbackCommands = `/opt/zookeeper/bin/zkServer.sh stop\n${findMigrationCommands("Roll back")}`;
   const output = runOnHost(`mkdir -p /opt/zookeeper/bin /opt/zookeeper/conf
     for name in zkServer zkCleanup zkCli; do
       printf '#!/bin/sh\\necho "$0 is from ZooKeeper"\\n' >/opt/zookeeper/bin/$name.sh

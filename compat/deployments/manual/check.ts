@@ -34,6 +34,7 @@ const operatorPages = [
   "docs/production.md",
   "docs/upgrading.md",
   "docs/logging.md",
+  "docs/reference/log-messages.md",
   "docs/troubleshooting.md",
   "docs/monitoring/README.md",
   "docs/shell.md",

@@ -30,6 +30,19 @@ export function readCodeBlocks(page: string, language: string): string[] {
   return Array.from(matches, ([, block]) => block);
 }
 
+/** Returns a page's shell code blocks, including those in lists, by the `##` heading of their section. */
+export function readShellBlocksBySection(page: string): Map<string, string[]> {
+  const sections = readFileSync(join(repoRoot, page), "utf8").split(/^## /m);
+  return new Map(
+    sections.map((section) => [
+      section.split("\n")[0],
+      Array.from(section.matchAll(/^( *)```sh\n([^]*?)^\1```$/gm), ([, indent, block]) =>
+        block.replace(new RegExp(`^${indent}`, "gm"), ""),
+      ),
+    ]),
+  );
+}
+
 /** Returns the page's first shell code block that contains `marker`. Throws if there is none. */
 export function findShellExample(page: string, marker: string): string {
   const block = readCodeBlocks(page, "sh").find((text) => text.includes(marker));

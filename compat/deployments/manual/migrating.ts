@@ -21,6 +21,7 @@ import { withTimeout } from "../../harness/load.ts";
 import { getLauncher, repoRoot, zabraBin } from "../../harness/paths.ts";
 import { superUserSettings } from "../../harness/server.ts";
 import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
+import { readCodeBlocks, readShellBlocksBySection } from "./commands.ts";
 import { runScript } from "./shell.ts";
 
 const guidePath = "docs/migrating.md";
@@ -42,20 +43,7 @@ export APACHE_PROPS="-Djute.maxbuffer=4194304 -Dfile.encoding=US-ASCII $SERVER_J
 printf %s $! >"$home/data/zookeeper_server.pid"
 `;
 
-/** Returns the guide's shell blocks, including those in lists, by the heading of their section. */
-function readShellBlocks(): Map<string, string[]> {
-  const sections = readFileSync(join(repoRoot, guidePath), "utf8").split(/^## /m);
-  return new Map(
-    sections.map((section) => [
-      section.split("\n")[0],
-      Array.from(section.matchAll(/^( *)```sh\n([^]*?)^\1```$/gm), ([, indent, block]) =>
-        block.replace(new RegExp(`^${indent}`, "gm"), ""),
-      ),
-    ]),
-  );
-}
-
-const blocksBySection = readShellBlocks();
+const blocksBySection = readShellBlocksBySection(guidePath);
 /** The blocks that have not run yet. The check fails if any remain at the end. */
 const pendingBlocks = new Set([...blocksBySection.values()].flat());
 
@@ -68,7 +56,7 @@ function getBlocks(heading: string): string[] {
 const [variablesBlock] = getBlocks("Checklist");
 const [compareBlock, addOptionsBlock] = getBlocks("Compare settings");
 const [statusBlock, doctorBlock] = getBlocks("Migrate an ensemble");
-const [hashBlock] = getBlocks("Special cases");
+const [hashBlock] = readCodeBlocks("docs/reference/migration.md", "sh");
 
 execFileSync(apacheLauncher, ["--fetch"], { stdio: "inherit" });
 const ensemble = await Ensemble.create(["apache", "apache", "apache"], {

@@ -105,7 +105,7 @@ spec:
                 {{- range until 3 }}
                 server.{{ add1 . }}={{ $name }}-{{ . }}.{{ $domain }}:2888:3888
                 {{- end }}
-            # Read at each container start. See "Copying the volumes" in docs/deploying.md.
+            # Read at each container start. See "Copying the volumes" in docs/reference/kubernetes.md.
             - name: ZABRA_ADOPT_VOLUMES
               valueFrom: { configMapKeyRef: { name: {{ $name }}-adopt-volumes, key: enabled, optional: true } }
             - { name: ZOO_SUPER_PASSWORD_FILE, value: /super/password }
