@@ -224,7 +224,13 @@ export function interruptWrites(cluster: Cluster, clients: readonly SimulatedCli
   const [learnerSid = leaderSid, ...otherSids] = random.shuffle(cluster.getSidsExcept(leaderSid));
   for (const { session } of clients) session.replace(cluster.settings.server.maxSessionTimeoutMs, learnerSid);
   cluster.schedule(clientStepMs, () => {
-    const kind = random.nextInt(3);
+    const kind = random.nextInt(4);
+    if (kind === 3) {
+      // Let the requests of the workloads accumulate at a leader that never reads them.
+      const pauseMs = 100 + random.nextInt(400);
+      cluster.pause(leaderSid, pauseMs + 1);
+      return cluster.schedule(pauseMs, () => cluster.killAndRestart(leaderSid, 600));
+    }
     if (kind === 0) for (const sid of [leaderSid, ...otherSids]) cluster.slowDiskSids.add(sid);
     if (kind === 1) cluster.partition([leaderSid], otherSids, 100);
     for (const client of clients) {
@@ -233,9 +239,10 @@ export function interruptWrites(cluster: Cluster, clients: readonly SimulatedCli
     }
     cluster.schedule(random.next() * (kind === 0 ? 4 : 10), () => {
       cluster.getProcess(learnerSid)?.dropConnections();
-      if (kind === 0) return cluster.schedule(300, () => cluster.slowDiskSids.clear());
+      if (kind === 0) cluster.schedule(300, () => cluster.slowDiskSids.clear());
+      if (kind === 0 && random.chance(0.5)) return;
       for (const sid of otherSids) cluster.getProcess(sid)?.dropConnections();
-      if (kind === 2) return cluster.killAndRestart(leaderSid, 600);
+      if (kind !== 1) return cluster.killAndRestart(leaderSid, 600);
       cluster.kill(leaderSid);
       cluster.schedule(800, () => cluster.restart(leaderSid));
       cluster.isolate([learnerSid], 300 + random.nextInt(400));

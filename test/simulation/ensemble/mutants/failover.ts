@@ -65,11 +65,27 @@ export const failoverMutants: Mutants = {
     "entry.forwardedRequest?.authIds !== connection.authIds",
     "false",
   ),
-  "general: a suspended connection has no deadline": replace(
-    suspendedClientsFile,
-    "Math.min(leaderContactMs + waitMs, clock.monotonicMs + leaseMs)",
-    "Infinity",
-  ),
+  "general: a suspended connection has no deadline, and its pings are answered": {
+    patches: [
+      {
+        file: suspendedClientsFile,
+        before: "Math.min(leaderContactMs + waitMs, clock.monotonicMs + leaseMs)",
+        after: "Infinity",
+      },
+      {
+        file: "requests/zooKeeperServer.ts",
+        before: "this.suspension?.holdFrame(",
+        after: `const { out } = connection;
+          if (this.suspension !== null && this.#reader.readInt() === -2 && out.length === 0) {
+            for (const value of [16, -2, 0, 0, 0]) out.writeInt(value);
+            connection.flushing = true;
+            this.effects.flush(connection);
+            return true;
+          }
+          this.suspension?.holdFrame(`,
+      },
+    ],
+  },
   "general: the connection of a local session is kept": replace(
     suspendedClientsFile,
     "if (timeouts.get(connection.sessionId) !== connection.sessionTimeoutMs) return false;",
