@@ -182,7 +182,7 @@ export class FrameSplitter {
       const length = readLength(bytes, offset);
       if (this.#sink.onLength?.(length) === true) {
         this.#hasEnded = true;
-        this.#setBuffer(bytes.slice(offset + 4, end));
+        this.#setBuffer(new Uint8Array(bytes.subarray(offset + 4, end)));
         return end;
       }
       if (length < 0 || length > this.#maxFrameBytes) {

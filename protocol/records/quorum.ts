@@ -88,7 +88,8 @@ const AuthInfoList: VectorType<Id> = {
     if (ids === null || reader.position - start > maxCachedIdsBytes) return ids;
     for (const id of ids) Object.freeze(id);
     cachedIds = Object.freeze(ids) as Id[];
-    encodedCachedIds = reader.bytes.slice(start, reader.position);
+    // `slice` would not copy a Buffer, and the next read from the socket overwrites these bytes.
+    encodedCachedIds = new Uint8Array(reader.bytes.subarray(start, reader.position));
     return ids;
   },
 };

@@ -142,7 +142,7 @@ export class GssExchange {
 
   /** Queues a call. The step's bytes are copied immediately, and `callback` is called asynchronously. */
   step({ call, bytes }: GssStep, callback: (result: GssResult) => void): void {
-    const commonFields = { exchangeId: this.#id, bytes: bytes.slice() };
+    const commonFields = { exchangeId: this.#id, bytes: new Uint8Array(bytes) };
     const identity = this.#identity;
     const request: GssRequest =
       call === "accept"

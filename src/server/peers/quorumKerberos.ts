@@ -205,7 +205,7 @@ export class QuorumKerberos implements PeerAuthenticator {
       timeoutMs,
       {
         onPacket: ({ token: tokenView }) => {
-          const token = tokenView?.slice() ?? emptyToken;
+          const token = new Uint8Array(tokenView ?? emptyToken);
           if (hasStarted || !this.#options.canonicalizeHostNames) {
             hasStarted = true;
             return driver.handleToken(token);

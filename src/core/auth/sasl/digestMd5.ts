@@ -104,7 +104,7 @@ function readValue(cursor: Cursor): Uint8Array | null {
     !isWhitespace(bytes[cursor.offset])
   )
     cursor.offset++;
-  return bytes.slice(start, cursor.offset);
+  return new Uint8Array(bytes.subarray(start, cursor.offset));
 }
 
 function readQuotedValue(cursor: Cursor): Uint8Array | null {
