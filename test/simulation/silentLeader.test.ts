@@ -12,8 +12,8 @@ const usualOptions = {
 const syncLimitMs = 10_000;
 
 /** Starts three servers, and returns shortly after they have started serving. */
-async function setUp(options = {}, seed = 1) {
-  const ensemble = new IdleEnsemble(seed, { ...usualOptions, ...options }, "/logs/version-2");
+async function setUp(options = {}, seed = 1, hasObserver = false) {
+  const ensemble = new IdleEnsemble(seed, { ...usualOptions, ...options }, "/logs/version-2", hasObserver);
   const processes = [...ensemble.processes.values()];
   while (processes.some(({ core }) => core === null)) await ensemble.advance(10);
   await ensemble.advance(50);
@@ -38,6 +38,23 @@ describe("silent leader detection", () => {
       await ensemble.advance(2500);
       expect(findSuccessor()).to.not.equal(null);
     });
+
+  it("lets an observer that has missed the election join the successor after one pre-vote", async () => {
+    const { ensemble, leader, followers, findSuccessor } = await setUp(
+      { hasObserverMasters: false },
+      1,
+      true,
+    );
+    const observer = followers[2];
+    const { core } = observer;
+    leader.pausedUntilMs = ensemble.time.nowMs + syncLimitMs;
+    ensemble.isolate(observer.sid);
+    await ensemble.advance(2500);
+    expect(findSuccessor()).to.not.equal(null);
+    ensemble.network.healAll();
+    await ensemble.advance(550);
+    expect(observer.core === core).to.equal(false);
+  });
 
   it("waits for syncLimit if zabra.leaderTimeoutMs is 0", async () => {
     const { ensemble, leader, findSuccessor, haveKeptRoles } = await setUp({ leaderTimeoutMs: 0 });

@@ -1,7 +1,7 @@
 import { expect } from "chai";
-import { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
 import { SeededRandom } from "../random.ts";
 import { SimulatedDisk } from "../simulatedDisk.ts";
+import { createInitialConfig } from "./cluster.ts";
 import { SimulatedConfigFiles } from "./configFiles.ts";
 import { BoundsChecker } from "./oracles/bounds.ts";
 import { noopProcessListener, type ProcessDeps } from "./processInterfaces.ts";
@@ -15,7 +15,7 @@ const settings = getDefaultSettings(sids.length);
 /** The `tickTime` of an `IdleEnsemble`, in ms. */
 export const { tickTimeMs } = settings.server;
 
-/** A three-server ensemble on virtual time, with no clients and no automatic fault injection. */
+/** An ensemble of three voters on virtual time, with no clients and no automatic fault injection. */
 export class IdleEnsemble {
   readonly time = new VirtualTime();
   readonly network: SimulatedNetwork;
@@ -28,13 +28,14 @@ export class IdleEnsemble {
     seed: number,
     peerOptions: Partial<typeof settings.peer> = {},
     logDir = settings.storage.dirs.logs,
+    hasObserver = false,
   ) {
     const storage = { ...settings.storage, dirs: { ...settings.storage.dirs, logs: logDir } };
     this.#settings = { ...settings, storage, peer: { ...settings.peer, ...peerOptions } };
     this.#random = new SeededRandom(seed);
     this.network = new SimulatedNetwork(this.time, new SeededRandom(seed));
-    const config = QuorumConfig.fromEntries(sids.map((sid) => [`server.${sid}`, `10.0.0.${sid}:2888:3888`]));
-    for (const sid of sids) {
+    const config = createInitialConfig(hasObserver ? [...sids, 4n] : sids, Number(hasObserver), false);
+    for (const sid of config.servers.keys()) {
       this.#configFilesBySid.set(sid, new SimulatedConfigFiles(config));
       this.start(sid, new SimulatedDisk());
     }
@@ -87,7 +88,7 @@ export class IdleEnsemble {
   }
 
   isolate(sid: bigint): void {
-    for (const otherSid of sids) {
+    for (const otherSid of this.processes.keys()) {
       if (otherSid === sid) continue;
       this.network.partition(sid, otherSid);
       this.network.partition(otherSid, sid);

@@ -92,7 +92,10 @@ export class SilentLeaderDetector {
     const nowMs = clock.monotonicMs;
     const firstMs = this.#getRecentPreVotes(sid, learner)?.firstMs ?? nowMs;
     this.#preVotesBySid.set(sid, { firstMs, lastMs: nowMs });
-    this.#leaveIfQuorumAgrees(learner);
+    // A later epoch shows that a quorum has already replaced the leader.
+    if (preVote.peerEpoch > learner.epoch && this.#getPreVoteCount(learner) >= preVotesUntilTimeout)
+      this.#leave(learner, `server ${sid} has a newer leader`);
+    else this.#leaveIfQuorumAgrees(learner);
   }
 
   /**
@@ -184,13 +187,15 @@ export class SilentLeaderDetector {
       const series = this.#getRecentPreVotes(sid, learner);
       return series !== null && series.lastMs - series.firstMs >= minDurationMs;
     });
-    if (!committed.containsQuorum(new Set(sids))) return;
+    if (committed.containsQuorum(new Set(sids)))
+      this.#leave(learner, `a quorum has lost it (servers ${sids.join(", ")})`);
+  }
+
+  #leave(learner: Learner, evidence: string): void {
     this.#recordEarlyElection();
     this.#abandonedLeaderSid = learner.master.sid;
-    learner.fail(
-      `the leader is silent for ${Math.round(learner.idleMs)} ms (zabra.leaderTimeoutMs), and a quorum has ` +
-        `lost it (servers ${sids.join(", ")})`,
-    );
+    const silentMs = Math.round(learner.idleMs);
+    learner.fail(`the leader is silent for ${silentMs} ms (zabra.leaderTimeoutMs), and ${evidence}`);
   }
 
   #recordEarlyElection(): void {
