@@ -1,23 +1,27 @@
 import { closeSync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { saveResults } from "./samples.ts";
 import { median } from "./table.ts";
 
 /**
  * Prints the benchmark conditions when the process exits: the fsync latency before and after the run, and the
  * CPU steal time (Linux only). Both can drift within minutes by more than most of the effects being measured.
+ * If the benchmark succeeded, also saves them together with the recorded samples.
  */
 export function reportConditionsOnExit(): void {
   const cpuTimesBefore = readCpuTimes();
   const syncMsBefore = measureSyncMs();
-  process.once("exit", () => {
+  process.once("exit", (code) => {
     const [user, nice, system, , , irq, softirq, steal] = readCpuTimes().map(
       (ticks, i) => ticks - cpuTimesBefore[i],
     );
     const stealRatio = steal / (user + nice + system + irq + softirq + steal);
+    const syncMsAfter = measureSyncMs();
+    if (code === 0) saveResults({ syncMs: [syncMsBefore, syncMsAfter], stealRatio: stealRatio || 0 });
     const diskSummary =
       `write and fdatasync of ${writeSizeBytes} bytes: ${syncMsBefore.toFixed(2)} ms before the run, ` +
-      `${measureSyncMs().toFixed(2)} ms after`;
+      `${syncMsAfter.toFixed(2)} ms after`;
     const stealSummary = stealRatio >= 0.01 ? `; CPU steal time: ${Math.round(stealRatio * 100)}%` : "";
     process.stdout.write(`${diskSummary}${stealSummary}\n`);
   });

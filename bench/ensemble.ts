@@ -1,5 +1,6 @@
 // Compares three-server Zabra and ZooKeeper ensembles, run alternately. Measures how long writes are
-// unavailable while members start, stop or hang, and how long a lagging follower takes to catch up.
+// unavailable while members start, stop or hang, and how long a lagging follower takes to catch up. For
+// what connected clients see when the leader fails, run failover.ts instead.
 //
 //   npm run bench:ensemble -- [--rounds 3] [--behind 50000,1000000] [--servers zabra,apache]
 //     [kill term pause follower rolling behind]
@@ -12,9 +13,11 @@ import { enterNamespace, SimulatedHosts } from "../compat/harness/networkNamespa
 import { LoadClient, type LoadRequest } from "../src/cli/bench/loadClient.ts";
 import { buildCreateRequest } from "../src/cli/bench/workloads.ts";
 import { RawClient } from "../test/harness/rawClient.ts";
+import { orderForRound } from "./alternatingRuns.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import { raceWithRetries } from "./retry.ts";
+import { recordSamples } from "./samples.ts";
 import { createBenchEnsemble } from "./servers.ts";
 import { znodeData } from "./treeFixture.ts";
 
@@ -31,6 +34,8 @@ const { values, positionals } = parseArgs({
 });
 if (values.cut) enterNamespace();
 const hosts = values.cut ? new SimulatedHosts([1, 2, 3]) : undefined;
+// Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
+process.env["APACHE_JVM"] ??= "-Xmx1g";
 const serverNames = values.servers.split(",");
 const attemptTimeoutMs = 1000;
 let znodeCount = 0;
@@ -144,29 +149,29 @@ type Scenario = readonly [key: string, title: string, measure: (ensemble: Ensemb
 const scenarios: readonly Scenario[] = [
   [
     "kill",
-    "leader killed (SIGKILL)",
+    "Leader killed (SIGKILL)",
     (ensemble) => measureLeaderFailure(ensemble, (leader) => leader.signal("SIGKILL")),
   ],
   [
     "term",
-    "leader stopped (SIGTERM)",
+    "Leader stopped (SIGTERM)",
     (ensemble) => measureLeaderFailure(ensemble, (leader) => leader.signal("SIGTERM")),
   ],
   [
     "pause",
-    "leader paused (SIGSTOP)",
+    "Leader paused (SIGSTOP)",
     (ensemble) => measureLeaderFailure(ensemble, (leader) => leader.signal("SIGSTOP")),
   ],
-  ["follower", "follower killed (SIGKILL), write through another server", measureFollowerFailure],
-  ["rolling", "rolling restart, longest outage", measureRollingRestart],
+  ["follower", "Follower killed (SIGKILL), write through another server", measureFollowerFailure],
+  ["rolling", "Rolling restart, longest time without an acknowledged write", measureRollingRestart],
   ...values.behind.split(",").map((count): Scenario => {
-    const title = `follower catches up on ${count} transactions`;
+    const title = `Launch of a follower that missed ${Number(count).toLocaleString("en")} creates`;
     return ["behind", title, (ensemble) => measureCatchUp(ensemble, Number(count))];
   }),
 ];
 const partitionScenario: Scenario = [
   "cut",
-  "leader partitioned",
+  "Leader partitioned",
   (ensemble) => measureLeaderFailure(ensemble, ({ sid }) => hosts?.isolate([sid])),
 ];
 const selectedScenarios = values.cut
@@ -175,12 +180,16 @@ const selectedScenarios = values.cut
 const results = new Comparison(serverNames);
 
 for (let round = 0; round < Number(values.rounds); round++) {
-  for (const name of serverNames) {
+  for (const name of orderForRound(serverNames, round)) {
+    const record = (id: string, title: string, durationMs: number): void => {
+      results.record(title, name, durationMs);
+      recordSamples({ id, title }, name, { durationMs });
+    };
     await using ensemble = await createBenchEnsemble(name, {}, hosts);
     const startMs = performance.now();
     await ensemble.launch();
-    results.record("cold start", name, await waitForWrite(ensemble.members, startMs));
-    for (const [, title, measure] of selectedScenarios) results.record(title, name, await measure(ensemble));
+    record("start", "Launch of three empty servers", await waitForWrite(ensemble.members, startMs));
+    for (const [id, title, measure] of selectedScenarios) record(id, title, await measure(ensemble));
 
     process.stderr.write(`round ${round + 1}: ${name} done\n`);
   }

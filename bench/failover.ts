@@ -16,6 +16,7 @@ import { Ensemble } from "../compat/harness/ensemble.ts";
 import { orderForRound } from "./alternatingRuns.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { formatCount, recordSamples } from "./samples.ts";
 import { createBenchDir } from "./servers.ts";
 import { median } from "./table.ts";
 
@@ -38,6 +39,11 @@ const faults = Object.entries(processFaults).filter(
 const settings = parseSettings(values.set);
 const serverNames = values.servers.split(",");
 const writersPerLibrary = 3;
+const titleByFault: Readonly<Record<string, string>> = {
+  stop: "Leader stopped",
+  kill: "Leader killed",
+  freeze: "Leader frozen",
+};
 // Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
 process.env["APACHE_JVM"] ??= "-Xmx1g";
 
@@ -63,11 +69,14 @@ for (let round = 0; round < Number(values.rounds); round++) {
       const observations = await driver.run(fault);
       await driver.close();
       if (driver.violations.length > 0) throw new Error(`${name}: ${driver.violations.join("\n")}`);
-      const record = (metric: string, value: number): void =>
-        results.record(`${faultName}: ${metric}`, name, value);
-      record("median client's longest write gap, ms", median(observations.map(({ gapMs }) => gapMs)));
-      record("disconnected clients", observations.filter(({ hasDisconnected }) => hasDisconnected).length);
-      record("failed requests", observations.flatMap(({ errors }) => errors).length);
+      const gapMs = median(observations.map((observation) => observation.gapMs));
+      const disconnects = observations.filter(({ hasDisconnected }) => hasDisconnected).length;
+      const failedRequests = observations.flatMap(({ errors }) => errors).length;
+      results.record(`${faultName}: median client's longest write gap, ms`, name, gapMs);
+      results.record(`${faultName}: disconnected clients`, name, disconnects);
+      results.record(`${faultName}: failed requests`, name, failedRequests);
+      const title = `${titleByFault[faultName]}, ${formatCount(observations.length, "client")}`;
+      recordSamples({ id: faultName, title }, name, { gapMs, disconnects, failedRequests });
     }
   process.stderr.write(`round ${round + 1} done\n`);
 }

@@ -4,22 +4,26 @@
 //   npm run bench:heavy -- [options] [read-1MB watchers-100KB ensemble-write-1MB clickhouse tls ...]
 import { measureEnsembles, measureStandaloneServers, printResults, type Row } from "./loadComparison.ts";
 
-function createSizeRows(name: string, workload: Row["workload"], connections: number): Row[] {
+function createSizeRows(name: string, title: string, workload: Row["workload"], connections: number): Row[] {
   return [
-    { name: `${name}-100KB`, workload, connections, bytes: 100_000 },
-    { name: `${name}-1MB`, workload, connections, bytes: 1_000_000 },
+    { name: `${name}-100KB`, title: `${title} 100 KB`, workload, connections, bytes: 100_000 },
+    { name: `${name}-1MB`, title: `${title} 1 MB`, workload, connections, bytes: 1_000_000 },
   ];
 }
 
 await measureStandaloneServers([
-  ...createSizeRows("read", "read", 16),
-  ...createSizeRows("watchers", "watchers", 300),
-  { name: "clickhouse", workload: "clickhouse", connections: 32 },
-  { name: "raftkeeper", workload: "raftkeeper", connections: 100 },
+  ...createSizeRows("read", "`getData` of", "read", 16),
+  ...createSizeRows("watchers", "Watchers reread", "watchers", 300),
+  { name: "clickhouse", title: "ClickHouse-like inserts", workload: "clickhouse", connections: 32 },
+  { name: "raftkeeper", title: "RaftKeeper's mix", workload: "raftkeeper", connections: 100 },
 ]);
-await measureStandaloneServers([{ name: "tls", workload: "read", connections: 200 }], { hasTls: true });
+await measureStandaloneServers(
+  [{ name: "tls", title: "`getData` over TLS", workload: "read", connections: 200 }],
+  { hasTls: true },
+);
 // Each row gets new servers, so that the transaction logs do not add up.
-for (const row of createSizeRows("write", "write", 6)) await measureStandaloneServers([row]);
-for (const row of createSizeRows("ensemble-write", "write", 6)) await measureEnsembles([row]);
+for (const row of createSizeRows("write", "`setData` of", "write", 6)) await measureStandaloneServers([row]);
+for (const row of createSizeRows("ensemble-write", "Three servers, `setData` of", "write", 6))
+  await measureEnsembles([row]);
 printResults();
 process.exit(0);

@@ -2,14 +2,15 @@
 // that only ping. Zabra and ZooKeeper are measured concurrently. CPU time is summed over all threads, with
 // nanosecond resolution. Linux only.
 //
-//   npm run bench:idle -- [--seconds 30] [--settle 30] [--servers zabra,apache]
+//   npm run bench:idle -- [--seconds 30] [--settle 30] [--rounds 1] [--servers zabra,apache]
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Member } from "../compat/harness/ensemble.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
-import { createBenchEnsemble } from "./servers.ts";
+import { recordSamples } from "./samples.ts";
+import { createBenchEnsemble, getMemoryMb } from "./servers.ts";
 import { StormClient } from "./stormClient.ts";
 
 reportConditionsOnExit();
@@ -18,6 +19,7 @@ const { values } = parseArgs({
   options: {
     seconds: { type: "string", default: "30" },
     settle: { type: "string", default: "30" },
+    rounds: { type: "string", default: "1" },
     servers: { type: "string", default: "zabra,apache" },
   },
 });
@@ -45,13 +47,18 @@ function readThreadCpuTimes(members: readonly Member[]): Map<string, number> {
 async function measureIdleCpu(title: string, name: string, members: readonly Member[]): Promise<void> {
   // Let JIT compilation and garbage collection settle.
   await delay(Number(values.settle) * 1000);
-  const timesBefore = readThreadCpuTimes(members);
-  await delay(seconds * 1000);
-  const cpuNs = [...readThreadCpuTimes(members)].reduce(
-    (sum, [threadId, threadNs]) => sum + threadNs - (timesBefore.get(threadId) ?? 0),
-    0,
-  );
-  results.record(`${title}, CPU ms/s`, name, cpuNs / 1e6 / seconds);
+  for (let round = 0; round < Number(values.rounds); round++) {
+    const timesBefore = readThreadCpuTimes(members);
+    await delay(seconds * 1000);
+    const cpuNs = [...readThreadCpuTimes(members)].reduce(
+      (sum, [threadId, threadNs]) => sum + threadNs - (timesBefore.get(threadId) ?? 0),
+      0,
+    );
+    const cpuMsPerSecond = cpuNs / 1e6 / seconds;
+    const memoryMb = members.reduce((sum, { pid }) => sum + getMemoryMb(pid, "VmRSS"), 0);
+    results.record(`${title}, CPU ms/s`, name, cpuMsPerSecond);
+    recordSamples({ id: title, title: `Three servers with ${title}` }, name, { cpuMsPerSecond, memoryMb });
+  }
 }
 
 await Promise.all(

@@ -6,6 +6,7 @@ import { parseArgs } from "node:util";
 import { buildCreateRequest } from "../src/cli/bench/workloads.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import { Probe } from "./probeProcess.ts";
+import { recordSamples } from "./samples.ts";
 import { longSessionSettings, parseServerNames, startBenchServer, type ServerName } from "./servers.ts";
 import { printTable } from "./table.ts";
 import { znodeData } from "./treeFixture.ts";
@@ -95,6 +96,9 @@ for (const workload of workloads) {
         workload,
         workload.size * multiplier,
       );
+      const size = (workload.size * multiplier).toLocaleString("en");
+      const label = { id: `${workload.key}-x${multiplier}`, title: `${size} ${workload.title}` };
+      recordSamples(label, name, { waitMs: maxLatencyMs, durationMs });
       const metrics = [durationMs, maxLatencyMs, ...(name === "apache" ? [] : [cpuMs])];
       row.push(...metrics);
       const text = metrics.map((ms) => ms.toFixed(1)).join(" ");

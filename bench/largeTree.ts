@@ -14,6 +14,7 @@ import { buildCreateRequest, buildGetRequest, buildSetRequest } from "../src/cli
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import { Probe, type ProbeResult } from "./probeProcess.ts";
+import { formatCount, metrics, recordSamples, type MetricName } from "./samples.ts";
 import {
   createBenchDir,
   getMemoryMb,
@@ -40,12 +41,24 @@ const { values } = parseArgs({
 const serverNames = parseServerNames(values.servers);
 process.env["APACHE_JVM"] ??= "-Xmx4g";
 
-type Recorder = (metric: string, value: number) => void;
+const phaseTitles = {
+  idle: "On an empty server",
+  creation: "Creating the tree",
+  created: "After creating the tree",
+  snapshot: "Taking a snapshot",
+  crash: "Launch after `kill -9`",
+  launch: "Launch after a graceful shutdown",
+  loaded: "After a restart",
+} as const;
+type Phase = keyof typeof phaseTitles;
+
+/** Records a phase's results, or the latencies of the `client` that reads or writes during the phase. */
+type Recorder = (phase: Phase, values: Partial<Record<MetricName, number>>, client?: string) => void;
 
 /** Records the latencies of a reading client and a writing client while `action` runs. */
 async function measureLatencyDuring(
   record: Recorder,
-  phase: string,
+  phase: Phase,
   port: number,
   action: () => Promise<void>,
 ): Promise<void> {
@@ -55,10 +68,8 @@ async function measureLatencyDuring(
   const results: ProbeResult[] = [];
   for (const probe of probes) results.push(await probe.collect());
   for (const probe of probes) probe.stop();
-  ["reader", "writer"].forEach((role, index) => {
-    record(`${phase}: max ${role} latency, ms`, results[index].maxMs);
-    record(`${phase}: p99 ${role} latency, ms`, results[index].p99Ms);
-  });
+  for (const [index, { p99Ms, maxMs }] of results.entries())
+    record(phase, { p99Ms, maxMs }, ["reader", "writer"][index]);
 }
 
 /** Returns whether a snapshot file is complete, that is, whether it ends with the "/" trailer. */
@@ -99,6 +110,10 @@ async function waitForNewSnapshot(
   }
 }
 
+function readMemory({ pid }: BenchServer): { memoryMb: number; peakMemoryMb: number } {
+  return { memoryMb: getMemoryMb(pid, "VmRSS"), peakMemoryMb: getMemoryMb(pid, "VmHWM") };
+}
+
 async function measureCreation(record: Recorder, server: BenchServer, nodeCount: number): Promise<void> {
   await server.client.request(buildCreateRequest("/probe", znodeData));
   await measureLatencyDuring(
@@ -107,23 +122,23 @@ async function measureCreation(record: Recorder, server: BenchServer, nodeCount:
     server.port,
     () => new Promise((resolve) => setTimeout(resolve, 1000)),
   );
-  await measureLatencyDuring(record, "during creation", server.port, async () => {
+  await measureLatencyDuring(record, "creation", server.port, async () => {
     const startMs = performance.now();
     await createNodes(server.client, nodeCount);
-    record("creates, 1/s", nodeCount / ((performance.now() - startMs) / 1000));
+    record("creation", { throughput: nodeCount / ((performance.now() - startMs) / 1000) });
   });
-  record("after creation: memory, MB", getMemoryMb(server.pid, "VmRSS"));
-  record("after creation: peak memory, MB", getMemoryMb(server.pid, "VmHWM"));
+  record("created", readMemory(server));
 }
 
 async function measureSnapshot(record: Recorder, { port, client }: BenchServer, dir: string): Promise<void> {
-  await measureLatencyDuring(record, "during a snapshot", port, async () => {
+  await measureLatencyDuring(record, "snapshot", port, async () => {
     const knownSnapshots = listSnapshots(dir);
     const startMs = performance.now();
     const request = buildSetRequest("/probe", znodeData);
     await client.run({ getRequest: () => request, outstanding: 10, count: writesPerSnapshot });
     await waitForNewSnapshot(dir, knownSnapshots, client);
-    record("snapshot, including the writes that trigger it, ms", performance.now() - startMs);
+    // The time includes the writes that trigger the snapshot.
+    record("snapshot", { durationMs: performance.now() - startMs });
   });
 }
 
@@ -140,16 +155,15 @@ async function measure(record: Recorder, name: ServerName, nodeCount: number, di
     dir,
     settings: { snapCount: String(writesPerSnapshot) },
   });
-  record("launch to first session after SIGKILL, ms", restartedServer.launchMs);
+  record("crash", { durationMs: restartedServer.launchMs });
   await waitForNewSnapshot(dir, snapshotsBefore, restartedServer.client);
   await measureSnapshot(record, restartedServer, dir);
   await restartedServer.stop();
 
   for (let launchIndex = 0; launchIndex < Number(values.launches); launchIndex++) {
     const server = await startBenchServer(name, { dir });
-    record("launch to first session after a graceful stop, ms", server.launchMs);
-    record("after loading: memory, MB", getMemoryMb(server.pid, "VmRSS"));
-    record("after loading: peak memory, MB", getMemoryMb(server.pid, "VmHWM"));
+    record("launch", { durationMs: server.launchMs });
+    record("loaded", readMemory(server));
     await server.stop();
   }
 }
@@ -157,9 +171,17 @@ async function measure(record: Recorder, name: ServerName, nodeCount: number, di
 for (const nodeCount of values.nodes.split(",").map(Number)) {
   const results = new Comparison(serverNames);
   for (const name of serverNames) {
+    const record: Recorder = (phase, measured, client) => {
+      const size = phase === "idle" ? "" : `, ${formatCount(nodeCount, "znode")}`;
+      const suffix = client === undefined ? "" : `: another ${client}`;
+      const title = `${phaseTitles[phase]}${size}${suffix}`;
+      recordSamples({ id: client === undefined ? phase : `${phase}-${client}`, title }, name, measured);
+      for (const [metric, value] of Object.entries(measured) as [MetricName, number][])
+        results.record(`${phaseTitles[phase]}${suffix}: ${metrics[metric].title}`, name, value);
+    };
     const dir = createBenchDir();
     try {
-      await measure((metric, value) => results.record(metric, name, value), name, nodeCount, dir);
+      await measure(record, name, nodeCount, dir);
     } finally {
       rmSync(dir, { recursive: true });
     }

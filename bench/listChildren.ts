@@ -10,8 +10,10 @@ import { OpCode } from "../protocol/opcodes.ts";
 import { GetChildrenRequest } from "../protocol/records/client.ts";
 import { anyReplyBody, LoadClient, LoadRequest } from "../src/cli/bench/loadClient.ts";
 import { buildCreateRequest, buildDeleteRequest } from "../src/cli/bench/workloads.ts";
+import { orderForRound } from "./alternatingRuns.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { recordSamples } from "./samples.ts";
 import {
   getCpuSeconds,
   longSessionSettings,
@@ -87,16 +89,15 @@ const results = new Comparison(serverNames);
 const seconds = Number(values.seconds);
 for (let round = 0; round < Number(values.rounds); round++)
   for (const scenario of ["unchanged", "changing"])
-    for (const { name, server, readers } of candidates) {
+    for (const { name, server, readers } of orderForRound(candidates, round)) {
       await waitUntilIdle(candidates.map((candidate) => candidate.server.pid));
       const cpuBefore = getCpuSeconds(server.pid);
       const count = await runReaders(readers, scenario === "changing" ? server.client : null, seconds);
       results.record(`${scenario}: lists/s`, name, count / seconds);
-      results.record(
-        `${scenario}: CPU time per list, µs`,
-        name,
-        ((getCpuSeconds(server.pid) - cpuBefore) * 1e6) / count,
-      );
+      const cpuUs = ((getCpuSeconds(server.pid) - cpuBefore) * 1e6) / count;
+      results.record(`${scenario}: CPU time per list, µs`, name, cpuUs);
+      const title = `\`getChildren\` of ${Number(values.children).toLocaleString("en")} ${scenario} children`;
+      recordSamples({ id: scenario, title }, name, { throughput: count / seconds, cpuUs });
     }
 results.print(`${values.children} children`);
 for (const { server } of candidates) {

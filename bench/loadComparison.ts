@@ -10,8 +10,10 @@ import { execFileSync, fork, type ChildProcess } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Address } from "../src/cli/bench/loadClient.ts";
+import { orderForRound } from "./alternatingRuns.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import type { GeneratorResult, GeneratorSpec } from "./loadGenerator.ts";
+import { formatCount, recordSamples } from "./samples.ts";
 import {
   createBenchDir,
   createBenchEnsemble,
@@ -54,6 +56,8 @@ const maxConnections =
 
 export interface Row extends Pick<GeneratorSpec, "workload" | "connections" | "bytes"> {
   readonly name: string;
+  /** Describes the workload, without the number of connections. */
+  readonly title: string;
   /** If set, this many clients open and close sessions during the workload, and only they are measured. */
   readonly newcomers?: number;
 }
@@ -63,7 +67,7 @@ function selectRows(rows: readonly Row[]): Row[] {
     .filter(({ name }) => positionals.length === 0 || positionals.includes(name))
     .map((row) => ({
       ...row,
-      connections: Math.min(row.connections * Number(values.scale), maxConnections),
+      connections: Math.min(Math.ceil(row.connections * Number(values.scale)), maxConnections),
     }));
 }
 
@@ -141,6 +145,24 @@ function recordResults(label: string, results: ReadonlyMap<ServerName, readonly 
   }
 }
 
+function recordMeasurement(row: Row, server: ServerName, measurement: Measurement): void {
+  const { perSecond, p50Ms, p99Ms, maxMs, cpuUs, peakMb } = measurement;
+  recordSamples(
+    { id: row.name, title: `${row.title}, ${formatCount(row.connections, "connection")}` },
+    server,
+    {
+      // Service discovery runs at a fixed rate.
+      throughput: row.workload === "discovery" ? Number.NaN : perSecond,
+      p50Ms,
+      p99Ms,
+      maxMs,
+      // With newcomers, most of the CPU time goes to the background load.
+      cpuUs: row.newcomers === undefined ? cpuUs : Number.NaN,
+      peakMemoryMb: peakMb,
+    },
+  );
+}
+
 /** The generator processes for one row and one candidate. */
 interface Load {
   measure(seconds: number): Promise<GeneratorResult>;
@@ -183,7 +205,7 @@ async function measureRow(row: Row, candidates: readonly Candidate[], warmUpFact
     trials.push({ ...candidate, load, results: [] });
   }
   for (let round = 0; round < Number(values.rounds); round++) {
-    for (const { load, pids, results } of round % 2 === 0 ? trials : trials.toReversed()) {
+    for (const { load, pids, results } of orderForRound(trials, round)) {
       await waitUntilIdle(allPids);
       const getServerCpuSeconds = (): number => pids.reduce((sum, pid) => sum + getCpuSeconds(pid), 0);
       const cpuBefore = getServerCpuSeconds();
@@ -197,6 +219,7 @@ async function measureRow(row: Row, candidates: readonly Candidate[], warmUpFact
   }
   for (const { load } of trials) load.stop();
   await waitUntilIdle(allPids);
+  for (const { name, results } of trials) for (const result of results) recordMeasurement(row, name, result);
   const label = `${row.name}, ${row.connections.toLocaleString("en")} connections`;
   recordResults(label, new Map(trials.map(({ name, results }) => [name, results])));
   process.stderr.write(`${label} done\n`);

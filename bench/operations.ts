@@ -14,6 +14,7 @@ import { LoadRun, type LoadResult } from "../src/cli/bench/loadRun.ts";
 import type { Workload } from "../src/cli/bench/workloads.ts";
 import { runAlternating, type Trial } from "./alternatingRuns.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { describeLoad, recordLoadResult } from "./loadSamples.ts";
 import {
   createBenchDir,
   getCpuSeconds,
@@ -110,6 +111,8 @@ async function measure({ name, server }: Candidate, run: LoadRun, row: Benchmark
   const cpuBefore = getCpuSeconds(server.pid);
   const result = await run.measure(row.workload);
   const cpuUs = ((getCpuSeconds(server.pid) - cpuBefore) * 1e6) / result.requests;
+  const title = `${describeLoad(row)}${row.bytes === 100 ? "" : `, ${row.bytes} bytes`}`;
+  recordLoadResult({ id: formatRowName(row), title }, name, result, cpuUs);
   const key = `${formatRowName(row)} ${name}`;
   results.set(key, [...(results.get(key) ?? []), { ...result, cpuUs }]);
 }

@@ -7,17 +7,17 @@ import { measureEnsembles, measureStandaloneServers, printResults } from "./load
 
 // Creates run last, so that the other workloads do not pay for snapshots of a large tree.
 await measureStandaloneServers([
-  { name: "get", workload: "get", connections: 1000 },
-  { name: "mix", workload: "mix", connections: 200 },
-  { name: "set", workload: "set", connections: 1000 },
-  { name: "sessions", workload: "sessions", connections: 16 },
-  { name: "newcomers", workload: "get", connections: 1000, newcomers: 16 },
-  { name: "discovery", workload: "discovery", connections: 2000 },
-  { name: "create", workload: "create", connections: 200 },
+  { name: "get", title: "`getData`", workload: "get", connections: 1000 },
+  { name: "mix", title: "90% reads, 10% writes", workload: "mix", connections: 200 },
+  { name: "set", title: "`setData`", workload: "set", connections: 1000 },
+  { name: "sessions", title: "New sessions", workload: "sessions", connections: 16 },
+  { name: "newcomers", title: "New sessions under load", workload: "get", connections: 1000, newcomers: 16 },
+  { name: "discovery", title: "Service discovery", workload: "discovery", connections: 2000 },
+  { name: "create", title: "`create`", workload: "create", connections: 200 },
 ]);
 await measureEnsembles([
-  { name: "ensemble-mix", workload: "mix", connections: 600 },
-  { name: "ensemble-create", workload: "create", connections: 600 },
+  { name: "ensemble-mix", title: "Three servers, 90% reads", workload: "mix", connections: 600 },
+  { name: "ensemble-create", title: "Three servers, `create`", workload: "create", connections: 600 },
 ]);
 printResults();
 process.exit(0);

@@ -3,7 +3,7 @@
 // memory.
 //
 //   npm run bench:quorum -- [--seconds 3] [--rounds 2] [--servers zabra,apache] [--slow-ms 200]
-//     [set-64x16 ...]
+//     [--warm-up 20] [set-64x16 ...]
 //
 // --slow-ms adds a delay to every disk sync on the follower that serves the `*-follower` cases.
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,6 +14,8 @@ import type { Workload } from "../src/cli/bench/workloads.ts";
 import { runAlternating, type Trial } from "./alternatingRuns.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { describeLoad, recordLoadResult } from "./loadSamples.ts";
+import { recordSamples } from "./samples.ts";
 import { createBenchEnsemble, getCpuSeconds, getMemoryMb, longSessionSettings } from "./servers.ts";
 import { createSlowDiskPrefix } from "./slowDisk.ts";
 import { median, printTable } from "./table.ts";
@@ -26,6 +28,7 @@ const { values, positionals } = parseArgs({
     seconds: { type: "string", default: "3" },
     rounds: { type: "string", default: "2" },
     servers: { type: "string", default: "zabra,apache" },
+    "warm-up": { type: "string", default: "20" },
     "slow-ms": { type: "string", default: "0" },
   },
 });
@@ -33,7 +36,7 @@ const seconds = Number(values.seconds);
 const serverNames = values.servers.split(",");
 const warmUpSeconds = Math.min(2, seconds);
 /** Initial JIT warm-up time. Throughput stabilizes slowly because three servers share one machine's cores. */
-const initialWarmUpSeconds = 20;
+const initialWarmUpSeconds = Number(values["warm-up"]);
 /** Idle CPU usage needs a longer sample, because CPU time has a resolution of 10 ms. */
 const idleSeconds = 5 * seconds;
 // Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
@@ -140,6 +143,12 @@ async function measure({ name, members }: Candidate, run: LoadRun, row: Benchmar
   const cpuBefore = sumOverMembers(members, getCpuSeconds);
   const result = await run.measure(row.workload);
   const cpuUs = ((sumOverMembers(members, getCpuSeconds) - cpuBefore) * 1e6) / result.requests;
+  const label = {
+    id: formatRowName(row),
+    title: `Three servers, ${describeLoad(row)}${row.at === "all" ? "" : `, on the ${row.at}`}`,
+  };
+  recordLoadResult(label, name, result, cpuUs);
+  recordSamples(label, name, { peakMemoryMb: sumOverMembers(members, (pid) => getMemoryMb(pid, "VmHWM")) });
   const key = `${formatRowName(row)} ${name}`;
   results.set(key, [...(results.get(key) ?? []), { ...result, cpuUs }]);
 }

@@ -12,8 +12,10 @@ import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { allocatePort } from "../compat/harness/server.ts";
+import { orderForRound } from "./alternatingRuns.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { formatCount, recordSamples } from "./samples.ts";
 import {
   createBenchEnsemble,
   getCpuSeconds,
@@ -65,7 +67,15 @@ function readListenOverflows(): number {
   return Number(counterValues.split(" ")[counterNames.split(" ").indexOf("ListenOverflows")]);
 }
 
-type Recorder = (title: string, value: number) => void;
+interface StormResult {
+  readonly durationMs: number;
+  readonly cpuUs: number;
+  readonly droppedConnections: number;
+  readonly expiredSessions: number;
+  readonly waitMs: number;
+}
+
+type Recorder = (result: StormResult) => void;
 
 /**
  * Connects the clients gradually, then measures a reconnect storm.
@@ -101,11 +111,13 @@ async function measureStorm(
   const getTotalCpuSeconds = (): number => pids.reduce((sum, pid) => sum + getCpuSeconds(pid), 0);
   const [startMs, cpuBefore] = [performance.now(), getTotalCpuSeconds()];
   await Promise.race([allReconnected, delay(stormTimeoutMs, null, { ref: false })]);
-  record("time until all clients reconnect, ms", performance.now() - startMs);
-  record("CPU time per client, ms", ((getTotalCpuSeconds() - cpuBefore) * 1000) / clientCount);
-  record("listen queue overflows", readListenOverflows() - overflowsBefore);
-  record("sessions expired", clients.filter(({ expiredCount }) => expiredCount > 0).length);
-  record("max latency of a connected client, ms", await collectMaxLatencyMs());
+  record({
+    durationMs: performance.now() - startMs,
+    cpuUs: ((getTotalCpuSeconds() - cpuBefore) * 1e6) / clientCount,
+    droppedConnections: readListenOverflows() - overflowsBefore,
+    expiredSessions: clients.filter(({ expiredCount }) => expiredCount > 0).length,
+    waitMs: await collectMaxLatencyMs(),
+  });
   writerProcess.disconnect();
   for (const client of clients) client.close();
 }
@@ -144,9 +156,19 @@ async function runComparison(): Promise<void> {
   for (const [scenario, measure] of Object.entries({ lone: measureStandalone, three: measureEnsemble })) {
     if (positionals.length > 0 && !positionals.includes(scenario)) continue;
     const results = new Comparison(serverNames);
+    const title =
+      `${formatCount(clientCount, "client")} reconnect${values.tls ? " over TLS" : ""} ` +
+      (scenario === "lone" ? "to one server" : "after the leader is killed");
     for (let round = 0; round < Number(values.rounds); round++)
-      for (const name of serverNames)
-        await measure(name, (title, value) => results.record(title, name, value));
+      for (const name of orderForRound(serverNames, round))
+        await measure(name, (result) => {
+          recordSamples({ id: scenario, title }, name, result);
+          results.record("time until all clients reconnect, ms", name, result.durationMs);
+          results.record("CPU time per client, ms", name, result.cpuUs / 1000);
+          results.record("listen queue overflows", name, result.droppedConnections);
+          results.record("sessions expired", name, result.expiredSessions);
+          results.record("max latency of a connected client, ms", name, result.waitMs);
+        });
     results.print(
       `${scenario}, ${clientCount} clients${values.tls ? ", TLS" : ""}`,
       Number(values.rounds) > 1,

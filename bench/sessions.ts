@@ -2,12 +2,14 @@
 // Alternates between Zabra, ZooKeeper and `floor` (the minimal server in baselineServer.ts).
 //
 //   npm run bench:sessions -- [--rounds 3] [--servers zabra,apache,floor] [--nodes 200000] [--idle 5000]
-//     [--tls] [churn watchers idle nodes]
+//     [--settle 40] [--tls] [churn watchers idle nodes]
 import { parseArgs } from "node:util";
 import { LatencyHistogram, LoadClient } from "../src/cli/bench/loadClient.ts";
 import { buildCreateRequest, buildSetRequest } from "../src/cli/bench/workloads.ts";
+import { orderForRound } from "./alternatingRuns.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { formatCount, recordSamples, type MetricName, type WorkloadLabel } from "./samples.ts";
 import {
   getMemoryMb,
   longSessionSettings,
@@ -26,6 +28,7 @@ const { values, positionals } = parseArgs({
     servers: { type: "string", default: "zabra,apache,floor" },
     nodes: { type: "string", default: "200000" },
     idle: { type: "string", default: "5000" },
+    settle: { type: "string", default: "40" },
     tls: { type: "boolean", default: false },
   },
 });
@@ -41,7 +44,7 @@ const sampledWatcherCount = 50;
 const changeCount = 20;
 const idleSessionCount = Number(values.idle);
 /** Idle time before measuring memory again. V8 delays garbage collection after the load ends. */
-const idleDurationMs = 40_000;
+const idleDurationMs = Number(values.settle) * 1000;
 const churnConcurrency = 16;
 const churnDurationMs = 4000;
 
@@ -50,12 +53,25 @@ type Recorder = (title: string, value: number) => void;
 interface Recorders {
   readonly record: Recorder;
   readonly maxRecord: Recorder;
+  readonly save: (label: WorkloadLabel, values: Partial<Record<MetricName, number>>) => void;
 }
 
-function recordLatencies({ record, maxRecord }: Recorders, label: string, latencies: LatencyHistogram): void {
-  record(`${label}, median, ms`, latencies.getQuantileMs(0.5));
-  record(`${label}, p99, ms`, latencies.getQuantileMs(0.99));
-  maxRecord(`${label}, max, ms`, latencies.maxMs);
+function recordLatencies(
+  { record, maxRecord, save }: Recorders,
+  label: WorkloadLabel,
+  latencies: LatencyHistogram,
+): void {
+  const [p50Ms, p99Ms] = [latencies.getQuantileMs(0.5), latencies.getQuantileMs(0.99)];
+  record(`${label.title}, median, ms`, p50Ms);
+  record(`${label.title}, p99, ms`, p99Ms);
+  maxRecord(`${label.title}, max, ms`, latencies.maxMs);
+  save(label, { p50Ms, p99Ms, maxMs: latencies.maxMs });
+}
+
+function recordMemory({ record, save }: Recorders, id: string, title: string, pid: number): void {
+  const memoryMb = getMemoryMb(pid, "VmRSS");
+  record(`${title}, MB`, memoryMb);
+  save({ id, title: `${title}${values.tls ? ", over TLS" : ""}` }, { memoryMb });
 }
 
 /** Measures throughput and latency while concurrent clients repeatedly open and close sessions. */
@@ -81,7 +97,9 @@ async function measureChurn({ address }: BenchServer, recorders: Recorders): Pro
     `sessions opened and closed per second, concurrency ${churnConcurrency}`,
     latencies.count / (churnDurationMs / 1000),
   );
-  recordLatencies(recorders, "session open and close", latencies);
+  const label = { id: "churn", title: "Opening and closing a session" };
+  recorders.save(label, { throughput: latencies.count / (churnDurationMs / 1000) });
+  recordLatencies(recorders, label, latencies);
 }
 
 /** Repeatedly measures the time from one change to the last of 1,000 notifications. */
@@ -114,26 +132,28 @@ async function measureWatchFanOut({ address, client }: BenchServer, recorders: R
     for (const session of otherSessions) session.resume();
   }
   for (const session of sessions) session.destroy();
-  recordLatencies(recorders, `time to notify all ${watcherCount} watchers of one change`, latencies);
+  const title = `Notifying ${formatCount(watcherCount, "watcher")} of one change`;
+  recordLatencies(recorders, { id: "watchers", title }, latencies);
 }
 
 /** Measures memory usage with many idle sessions. */
-async function measureIdleSessions({ address, pid }: BenchServer, { record }: Recorders): Promise<void> {
+async function measureIdleSessions({ address, pid }: BenchServer, recorders: Recorders): Promise<void> {
   const sessions: LoadClient[] = [];
   while (sessions.length < idleSessionCount) {
     const batch = Array.from({ length: 100 }, () => LoadClient.open(address));
     sessions.push(...(await Promise.all(batch)));
   }
-  record(`${idleSessionCount} idle sessions, just opened, MB`, getMemoryMb(pid, "VmRSS"));
+  const title = formatCount(idleSessionCount, "session");
+  recordMemory(recorders, "opened", `${title}, just opened`, pid);
   await new Promise((resolve) => setTimeout(resolve, idleDurationMs));
-  record(`idle sessions after ${idleDurationMs / 1000} s, MB`, getMemoryMb(pid, "VmRSS"));
+  recordMemory(recorders, "idle", `${title}, idle for ${values.settle} s`, pid);
   for (const session of sessions) session.destroy();
 }
 
 /** Measures memory usage with many 100-byte znodes. */
-async function measureTreeMemory({ client, pid }: BenchServer, { record }: Recorders): Promise<void> {
+async function measureTreeMemory({ client, pid }: BenchServer, recorders: Recorders): Promise<void> {
   await createNodes(client, nodeCount);
-  record(`${nodeCount} znodes of 100 B, MB`, getMemoryMb(pid, "VmRSS"));
+  recordMemory(recorders, "nodes", `${formatCount(nodeCount, "znode")} of 100 B`, pid);
 }
 
 type Scenario = (server: BenchServer, recorders: Recorders) => Promise<void>;
@@ -149,7 +169,7 @@ const selectedScenarios = Object.entries(scenarios)
 const results = new Comparison(serverNames);
 
 for (let round = 0; round < Number(values.rounds); round++) {
-  for (const name of serverNames) {
+  for (const name of orderForRound(serverNames, round)) {
     for (const measure of selectedScenarios) {
       // The `floor` baseline does not store znodes.
       if (name === "floor" && measure === measureTreeMemory) continue;
@@ -160,6 +180,7 @@ for (let round = 0; round < Number(values.rounds); round++) {
       await measure(server, {
         record: (title, value) => results.record(title, name, value),
         maxRecord: (title, value) => results.maxRecord(title, name, value),
+        save: (label, measured) => recordSamples(label, name, measured),
       });
       await server.destroy();
     }

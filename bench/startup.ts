@@ -4,7 +4,9 @@
 //   npm run bench:start -- [--times 20] [--apache]
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
+import { orderForRound } from "./alternatingRuns.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { recordSamples } from "./samples.ts";
 import { startBenchServer, type ServerName } from "./servers.ts";
 import { median, printTable, quantile } from "./table.ts";
 
@@ -21,9 +23,12 @@ for (let round = 0; round < Number(values.times); round++) {
   const startMs = performance.now();
   spawnSync(process.execPath, ["-e", "0"]);
   nodeStartupTimesMs.push(performance.now() - startMs);
-  for (const [name, samplesMs] of launchTimesMs) {
+  for (const [name, samplesMs] of orderForRound([...launchTimesMs], round)) {
     const server = await startBenchServer(name);
     samplesMs.push(server.launchMs);
+    recordSamples({ id: "empty", title: "Launch with an empty data directory" }, name, {
+      durationMs: server.launchMs,
+    });
     await server.destroy();
   }
 }

@@ -2,49 +2,73 @@
 // Reports the latency of sync, and of getData with zabra.linearizableReads enabled (ZooKeeper ignores this
 // setting).
 //
-//   npx tsx bench/sync.ts [--servers zabra,apache] [--count 20000]
+//   npx tsx bench/sync.ts [--servers zabra,apache] [--count 20000] [--rounds 1]
+//
+// --count is the number of requests in the warm-up, and in all rounds together.
 import { parseArgs } from "node:util";
 import type { Member } from "../compat/harness/ensemble.ts";
 import { RawClient, requests, type RawRequest } from "../test/harness/rawClient.ts";
+import { orderForRound } from "./alternatingRuns.ts";
+import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { recordSamples } from "./samples.ts";
 import { createBenchEnsemble } from "./servers.ts";
-import { median, printTable } from "./table.ts";
+import { median } from "./table.ts";
 
 reportConditionsOnExit();
 
 const { values } = parseArgs({
   options: {
     servers: { type: "string", default: "zabra,apache" },
+    rounds: { type: "string", default: "1" },
     count: { type: "string", default: "20000" },
   },
 });
 const requestCount = Number(values.count);
+const roundCount = Number(values.rounds);
+const serverNames = values.servers.split(",");
+const roles = ["leader", "follower"];
+// Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
+process.env["APACHE_JVM"] ??= "-Xmx1g";
 
-/**
- * Returns the median request latency on each server, in microseconds. Requests alternate between the servers.
- */
-async function measureLatencies(members: readonly Member[], request: RawRequest): Promise<string[]> {
+/** Returns the median request latency on each member, in ms. Requests alternate between the members. */
+async function measureLatencies(
+  members: readonly Member[],
+  request: RawRequest,
+  count: number,
+): Promise<number[]> {
   const clients = await Promise.all(members.map(({ port }) => RawClient.openSession(port)));
   const latenciesMs = clients.map((): number[] => []);
-  // The first half of the requests warms up the JIT compilers.
-  for (let count = 1; count <= 2 * requestCount; count++)
+  for (let sentCount = 0; sentCount < count; sentCount++)
     for (const [i, client] of clients.entries()) {
       const startMs = performance.now();
-      const { err } = await client.call(request);
-      if (err !== 0) throw new Error(`request failed with error ${err}`);
-      if (count > requestCount) latenciesMs[i].push(performance.now() - startMs);
+      await client.execute(request);
+      latenciesMs[i].push(performance.now() - startMs);
     }
   for (const client of clients) client.close();
-  return latenciesMs.map((samples) => (median(samples) * 1000).toFixed(0));
+  return latenciesMs.map(median);
 }
 
-const rows: string[][] = [];
-for (const name of values.servers.split(",")) {
-  await using ensemble = await createBenchEnsemble(name, { "zabra.linearizableReads": true });
+const candidates = [];
+for (const name of serverNames) {
+  const ensemble = await createBenchEnsemble(name, { "zabra.linearizableReads": true });
   await ensemble.start();
   const leader = await ensemble.waitUntilFormed();
-  const targets = [leader, ensemble.members[leader.sid % ensemble.members.length]];
-  rows.push([name, "sync", ...(await measureLatencies(targets, requests.sync()))]);
-  rows.push([name, "get", ...(await measureLatencies(targets, requests.getData("/")))]);
+  candidates.push({ name, ensemble, targets: [leader, ensemble.getMembersExcept(leader)[0]] });
 }
-printTable([["server", "request", "leader, µs", "follower, µs"], ...rows]);
+const results = new Comparison(serverNames);
+for (const [operation, request] of Object.entries({ sync: requests.sync(), get: requests.getData("/") })) {
+  for (const { targets } of candidates) await measureLatencies(targets, request, requestCount);
+  for (let round = 0; round < roundCount; round++)
+    for (const { name, targets } of orderForRound(candidates, round))
+      for (const [i, p50Ms] of (
+        await measureLatencies(targets, request, requestCount / roundCount)
+      ).entries()) {
+        results.record(`${operation} on the ${roles[i]}`, name, p50Ms * 1000);
+        // The reads are not comparable, because only Zabra's are linearizable.
+        if (operation === "sync")
+          recordSamples({ id: roles[i], title: `\`sync\` on the ${roles[i]}` }, name, { p50Ms });
+      }
+}
+results.print("median latency, µs");
+for (const { ensemble } of candidates) await ensemble.destroy();

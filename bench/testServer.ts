@@ -9,7 +9,9 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { repoRoot, zabraBin } from "../compat/harness/paths.ts";
+import { orderForRound } from "./alternatingRuns.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { recordSamples } from "./samples.ts";
 import { median, printTable } from "./table.ts";
 
 const { values } = parseArgs({
@@ -58,10 +60,21 @@ const nodeRuns: number[][] = [];
 const suiteRuns = { zabra: [] as number[][], curator: [] as number[][] };
 for (let round = 0; round < Number(values.rounds); round++) {
   nodeRuns.push(runCommand(process.execPath, "--input-type=module", "-e", nodeScript).split(" ").map(Number));
-  for (const name of ["zabra", "curator"] as const) {
+  for (const name of orderForRound(["zabra", "curator"] as const, round)) {
     const startMs = performance.now();
     const output = runCommand("java", "-cp", `${dir}:${jarDir}/*`, "TestSuite", name, values.tests);
-    suiteRuns[name].push([...output.split(" ").map(Number), performance.now() - startMs]);
+    const durationMs = performance.now() - startMs;
+    const [firstTestMs, testsMs, memoryMb] = output.split(" ").map(Number);
+    suiteRuns[name].push([firstTestMs, testsMs, memoryMb, durationMs]);
+    // TestingServer is ZooKeeper inside the JVM of the tests.
+    const server = name === "zabra" ? name : "apache";
+    recordSamples({ id: "first", title: "The first test of a Java suite" }, server, {
+      durationMs: firstTestMs,
+    });
+    recordSamples({ id: "suite", title: `A Java suite of ${values.tests} tests` }, server, {
+      durationMs,
+      memoryMb,
+    });
   }
 }
 rmSync(dir, { recursive: true });

@@ -1,0 +1,103 @@
+import { orderForRound } from "../alternatingRuns.ts";
+
+/** One run of a benchmark program. Steps with the same `benchmark` are rounds of one measurement. */
+export interface Step {
+  /** Names the step's files in the results directory. */
+  readonly name: string;
+  readonly benchmark: string;
+  /** The program in bench/, followed by its arguments. */
+  readonly command: readonly string[];
+  /** The approximate duration on two cores. */
+  readonly seconds: number;
+}
+
+interface Benchmark {
+  readonly command: string;
+  /** Options that override those of `command` in a smoke run. */
+  readonly smoke: string;
+  readonly seconds: number;
+  /** For a program without rounds: how often to run it, with the servers in alternating order. */
+  readonly runs?: number;
+}
+
+const loadSmoke = "--rounds 1 --seconds 0.3 --warm-up 0.2";
+
+/** Keep every workload in which Zabra has been slower. The others are a selection that fits into 45 minutes. */
+const benchmarks: Readonly<Record<string, Benchmark>> = {
+  start: { command: "startup.ts --apache --times 10", smoke: "--times 1", seconds: 20 },
+  failover: { command: "failover.ts --rounds 3", smoke: "--rounds 1 --warm-up 0", seconds: 230 },
+  ordinary: {
+    command: "ordinaryClients.ts --rounds 3 --seconds 2",
+    smoke: `${loadSmoke} --scale 0.05`,
+    seconds: 295,
+  },
+  crowded: {
+    command: "ordinaryClients.ts --rounds 3 --seconds 2 --scale 10 get set newcomers discovery",
+    smoke: `${loadSmoke} --scale 0.1`,
+    seconds: 150,
+  },
+  heavy: {
+    command:
+      "heavy.ts --rounds 5 --seconds 2 --warm-up 6 " +
+      "read-1MB watchers-100KB watchers-1MB clickhouse raftkeeper tls write-100KB write-1MB ensemble-write-100KB",
+    smoke: `${loadSmoke} --scale 0.125`,
+    seconds: 375,
+  },
+  lists: { command: "listChildren.ts --rounds 3", smoke: loadSmoke, seconds: 50 },
+  operations: {
+    command:
+      "operations.ts --rounds 3 --seconds 2 --servers zabra,apache " +
+      "get-64x16-100B set-64x16-100B create-64x16-100B get-1x1-100B set-1x1-100B create-1x1-100B",
+    smoke: loadSmoke,
+    seconds: 150,
+  },
+  quorum: {
+    command: "quorum.ts --rounds 3 --seconds 2 get-64x16 set-64x16-leader set-1x1 create-1x1",
+    smoke: loadSmoke,
+    seconds: 175,
+  },
+  sync: { command: "sync.ts --rounds 3 --count 15000", smoke: "--rounds 1 --count 100", seconds: 50 },
+  sessions: {
+    command: "sessions.ts --rounds 3 --settle 10 --servers zabra,apache idle",
+    smoke: "--rounds 1 --settle 0 --idle 100",
+    seconds: 90,
+  },
+  idle: {
+    command: "idle.ts --rounds 3 --seconds 5 --settle 20",
+    smoke: "--rounds 1 --seconds 1 --settle 0",
+    seconds: 75,
+  },
+  million: {
+    command: "largeTree.ts --nodes 1000000 --launches 1",
+    smoke: "--nodes 5000",
+    seconds: 105,
+    runs: 3,
+  },
+  ensemble: {
+    command: "ensemble.ts --rounds 3 rolling behind",
+    smoke: "--rounds 1 --behind 1000",
+    seconds: 100,
+  },
+  storm: { command: "reconnectStorm.ts --rounds 3 three", smoke: "--rounds 1 --clients 100", seconds: 110 },
+  multi: { command: "largeOperations.ts --sizes 1 multi", smoke: "--sizes 0.01", seconds: 6, runs: 3 },
+  large: {
+    command: "largeOperations.ts --sizes 10 tell owner-closes watch-again list multi",
+    smoke: "--sizes 0.1",
+    seconds: 80,
+    runs: 3,
+  },
+  testing: { command: "testServer.ts --rounds 3", smoke: "--rounds 1 --tests 2", seconds: 30 },
+};
+
+export function listSteps(isSmoke: boolean): Step[] {
+  return Object.entries(benchmarks).flatMap(([benchmark, { command, smoke, seconds, runs }]) => {
+    const words = (isSmoke ? `${command} ${smoke}` : command).split(" ");
+    if (runs === undefined) return { name: benchmark, benchmark, command: words, seconds };
+    return Array.from({ length: isSmoke ? 1 : runs }, (_, round) => ({
+      name: `${benchmark}-${round + 1}`,
+      benchmark,
+      command: [...words, "--servers", orderForRound(["zabra", "apache"], round).join()],
+      seconds,
+    }));
+  });
+}
