@@ -133,7 +133,8 @@ async function measureStandalone(name: ServerName, record: Recorder): Promise<vo
 }
 
 async function measureEnsemble(name: ServerName, record: Recorder): Promise<void> {
-  await using ensemble = await createBenchEnsemble(name);
+  // Otherwise the followers would keep their clients, and only a third of the clients would reconnect.
+  await using ensemble = await createBenchEnsemble(name, { "zabra.keepConnections": false });
   const ports: number[] = [];
   for (const member of ensemble.members) {
     const port = values.tls ? await allocatePort() : member.port;

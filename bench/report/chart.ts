@@ -5,9 +5,9 @@ export interface ChartRow {
   readonly measurement: Measurement;
 }
 
-const width = 960;
-const plotLeft = 540;
-const plotRight = 880;
+const plotWidth = 340;
+/** An upper estimate of the mean character width, because the viewer chooses the font. */
+const characterWidth = 7;
 const plotTop = 64;
 const rowHeight = 28;
 /** The axis ends at a factor of 2 to this power. */
@@ -26,12 +26,14 @@ function formatFactor(advantage: number): string {
 
 /** Renders the factor between the servers as SVG bars on a logarithmic axis, with whiskers for the spread. */
 export function renderChart(rows: readonly ChartRow[]): string {
+  const plotLeft = 32 + characterWidth * Math.max(40, ...rows.map(({ label }) => label.length));
+  const width = plotLeft + plotWidth + 80;
   const exponents = rows.flatMap(({ measurement }) => getAdvantageRange(measurement)).map(Math.log2);
   const low = Math.max(-maxExponent, Math.floor(Math.min(-1, ...exponents)));
   const high = Math.min(maxExponent, Math.ceil(Math.max(1, ...exponents)));
   const getX = (advantage: number): number => {
     const exponent = Math.min(high, Math.max(low, Math.log2(advantage)));
-    return Math.round(plotLeft + ((exponent - low) / (high - low)) * (plotRight - plotLeft));
+    return Math.round(plotLeft + ((exponent - low) / (high - low)) * plotWidth);
   };
   const [origin, plotBottom] = [getX(1), plotTop + rows.length * rowHeight];
   const height = plotBottom + 36;
