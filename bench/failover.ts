@@ -1,5 +1,5 @@
-// Measures what clients see when the leader of three servers is stopped, killed or frozen, alternating between
-// Zabra and ZooKeeper. Real clients on the two followers send one write at a time, 10 ms apart.
+// Measures what clients see when the leader of three servers is stopped, killed or frozen, alternating
+// between Zabra and ZooKeeper. Real clients on the two followers send one write at a time, 10 ms apart.
 //
 //   npm run bench:failover -- [--rounds 5] [--warm-up 3] [--servers zabra,apache] [--libraries curator,kazoo]
 //     [--timeout 30000] [--set name=value]... [stop kill freeze]

@@ -22,7 +22,7 @@ interface Benchmark {
 
 const loadSmoke = "--rounds 1 --seconds 0.3 --warm-up 0.2";
 
-/** Keep every workload in which Zabra has been slower. The others are a selection that fits into 45 minutes. */
+/** Keep every workload in which Zabra has been slower. Select the others to fit into 45 minutes. */
 const benchmarks: Readonly<Record<string, Benchmark>> = {
   start: { command: "startup.ts --apache --times 10", smoke: "--times 1", seconds: 20 },
   failover: { command: "failover.ts --rounds 3", smoke: "--rounds 1 --warm-up 0", seconds: 230 },

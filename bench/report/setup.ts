@@ -44,8 +44,8 @@ export function readSetup(): Setup {
 }
 
 /**
- * Returns a hash of the server's sources and of the machine. Only results with the same hash may share a page.
- * A commit that leaves the sources as they are does not change the hash.
+ * Returns a hash of the server's sources and of the machine. Only results with the same hash may share a
+ * page. A commit that leaves the sources as they are does not change the hash.
  */
 export function computeFingerprint(setup: Setup, root = repoRoot): string {
   const machineId = existsSync("/etc/machine-id") ? readFileSync("/etc/machine-id", "utf8") : "";

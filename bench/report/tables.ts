@@ -38,7 +38,7 @@ export function renderList(measurements: readonly Measurement[]): string {
   return formatTable([["Workload", "Metric", "Zabra", "ZooKeeper", "Ratio"], ...rows], 2);
 }
 
-/** Renders one row per workload and server, and one column per metric. The ratio is that of the first metric. */
+/** Renders a row per workload and server, and a column per metric. Only the first metric has a ratio. */
 export function renderGrid(measurements: readonly Measurement[], metricNames: readonly MetricName[]): string {
   const getKey = ({ benchmark, id }: Measurement): string => `${benchmark}/${id}`;
   const rows = [...new Set(measurements.map(getKey))].flatMap((key) => {

@@ -17,7 +17,7 @@ import { median, printTable } from "../../../bench/table.ts";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
 import { check, finishAndExit, report } from "../../../test/harness/results.ts";
 import { Ensemble, type Member } from "../../harness/ensemble.ts";
-import { enterNamespace, SimulatedHosts } from "../../harness/networkNamespaces.ts";
+import { enterNamespace, ip, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import {
   FailoverDriver,
   parseSettings,
@@ -50,7 +50,12 @@ function parseCount(option: string, text: string, min: number): number {
 
 const faults: Readonly<Record<string, LeaderFault>> = {
   ...processFaults,
-  partition: { inject: ({ sid }) => hosts.isolate([sid]), clear: () => hosts.heal() },
+  // Detaches the host from the switch in one step. `hosts.isolate` blocks one link after another, and a
+  // member that loses the leader long before the others is right to release its clients.
+  partition: {
+    inject: ({ sid }) => ip("link", "set", `v${sid}`, "nomaster"),
+    clear: ({ sid }) => ip("link", "set", `v${sid}`, "master", "switch"),
+  },
 };
 const faultNames = values.faults.split(",");
 for (const name of faultNames)
@@ -143,7 +148,7 @@ async function runEnsemble(voterCount: number, faultSequence: readonly string[])
   } finally {
     for (const violation of driver.violations.slice(0, maxPrintedViolations)) print(`  ${violation}`);
     await ensemble.kill();
-    hosts.heal();
+    for (const member of ensemble.members) await faults["partition"].clear(member);
   }
   if (driver.violations.length > 0)
     throw new Error(`${driver.violations.length} writes or watches are wrong`);
