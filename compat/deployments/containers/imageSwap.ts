@@ -2,6 +2,7 @@
 //
 //   npx tsx compat/deployments/containers/imageSwap.ts
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type ConnectOptions } from "../../../src/client/node/nodeClient.ts";
@@ -10,6 +11,7 @@ import { repoRoot } from "../../harness/paths.ts";
 import { imageName } from "./buildImage.ts";
 import { eventually, run } from "./commands.ts";
 import { enterPodmanNamespace, podman } from "./containerHelpers.ts";
+import { installCondaPackages } from "./kubernetesTools.ts";
 
 /** The parts of a Compose service that matter to the image. */
 interface Service {
@@ -20,6 +22,7 @@ interface Service {
   readonly command?: readonly string[];
 }
 
+installCondaPackages(["docker-compose=5.5.1"]);
 const tempDir = await enterPodmanNamespace();
 const secretsDir = join(tempDir, "secrets");
 cpSync(join(repoRoot, "test/fixtures/tls"), secretsDir, { recursive: true });
@@ -99,6 +102,77 @@ async function expectEnsemble(
   await write(`${hosts[0]}:${port}`, "/shared", options);
   for (const host of hosts) await expectZnode(`${host}:${port}`, "/shared", options);
 }
+
+const socketUrl = `unix://${join(tempDir, "socket")}`;
+const podmanService = spawn("podman", ["system", "service", "--time=0", socketUrl], { stdio: "ignore" });
+const composeFile = join(tempDir, "compose.json");
+const runCompose = (...args: readonly string[]): Promise<string> =>
+  run(["docker-compose", "--project-name=swap", `--file=${composeFile}`, ...args], {
+    env: { ...process.env, DOCKER_HOST: socketUrl },
+  });
+
+/** Runs `docker compose up` for one service, and returns the container's IP address. */
+async function composeUp(image: string, service: Service): Promise<string> {
+  const services = { zoo1: { ...service, image, container_name: "zoo1" } };
+  writeFileSync(composeFile, JSON.stringify({ services, volumes: { named: {} } }));
+  await eventually(() => runCompose("ps"));
+  await runCompose("up", "--detach");
+  return (
+    await podman("inspect", "--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", "zoo1")
+  ).trim();
+}
+
+/** Builds an image that, like an original image, declares its data directories and always uses them. */
+async function buildOriginal(name: string, dirs: readonly string[]): Promise<string> {
+  const context = join(tempDir, name);
+  mkdirSync(context);
+  writeFileSync(join(context, "zoo.cfg"), `clientPort=2181\ndataDir=${dirs[0]}\ndataLogDir=${dirs.at(-1)}\n`);
+  const lines = [
+    `FROM ${imageName}`,
+    "COPY zoo.cfg /",
+    `VOLUME ${dirs.join(" ")}`,
+    'ENTRYPOINT ["zabra", "/zoo.cfg"]',
+  ];
+  writeFileSync(join(context, "Dockerfile"), lines.join("\n"));
+  await podman("build", "--pull-never", `--tag=localhost/${name}`, context);
+  return `localhost/${name}`;
+}
+
+const confluentImage = await buildOriginal("confluent", [
+  "/var/lib/zookeeper/data",
+  "/var/lib/zookeeper/log",
+]);
+const wurstmeisterImage = await buildOriginal("wurstmeister", ["/opt/zookeeper-3.4.13/data"]);
+
+for (const [title, original, service] of [
+  ["Confluent without volumes", confluentImage, { environment: confluent }],
+  [
+    "Confluent with a data volume",
+    confluentImage,
+    { environment: confluent, volumes: ["named:/var/lib/zookeeper/data"] },
+  ],
+  [
+    "Confluent with a parent volume",
+    confluentImage,
+    { environment: confluent, volumes: ["named:/var/lib/zookeeper"] },
+  ],
+  ["wurstmeister without volumes", wurstmeisterImage, {}],
+] as const)
+  await checkSwap(`${title}: a swap and a rollback in Compose keep the anonymous volumes`, async () => {
+    try {
+      await write(await composeUp(original, service), "/before");
+      await write(await composeUp(imageName, service), "/before/after");
+      await expectZnode(await composeUp(original, service), "/before/after");
+    } finally {
+      await runCompose("down", "--volumes");
+    }
+  });
+
+await checkSwap("Confluent without volumes: a rollback finds the data of a first start", async () => {
+  await write(await composeUp(imageName, { environment: confluent, user: "1000" }), "/first");
+  await expectZnode(await composeUp(confluentImage, { environment: confluent }), "/first");
+});
+podmanService.kill();
 
 await checkSwap("Confluent: members whose command computes the ID form one ensemble", async () => {
   const environment = {
@@ -234,6 +308,12 @@ const volumeCases: readonly (readonly [
     "0",
     "nc -z localhost 2181",
   ],
+  [
+    "Confluent with a parent volume",
+    { environment: confluent, volumes: ["c4:/var/lib/zookeeper"] },
+    "1000",
+    "nc -z localhost 2181",
+  ],
   ["Bitnami", { environment: bitnami, volumes: ["b1:/bitnami"] }, "1001", "zkServer.sh status"],
   [
     "Bitnami as user 1001",
@@ -317,7 +397,7 @@ await checkSwap("wurstmeister: a read-only myid applies with and without a data 
   const myidVolume = `${file}:/opt/zookeeper-3.4.13/data/myid:ro`;
   await write(await up("zoo1", { volumes: [myidVolume, "w2:/opt/zookeeper-3.4.13/data"] }), "/written");
   await write(await up("zoo1", { volumes: [myidVolume] }), "/written");
-  await expectHealthy("grep -x 7 /data/myid", "ls /datalog/version-2/log.*");
+  await expectHealthy("ls /opt/zookeeper-3.4.13/data/version-2/log.*");
 });
 
 finishAndExit(tempDir);

@@ -4,7 +4,8 @@ import { createFileError } from "../../node/textFile.ts";
 import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isRegenerable } from "./configDraft.ts";
-import { listWurstmeisterDirs, type ContainerFiles, type DataLocation } from "./dataLocation.ts";
+import { listWurstmeisterDirs, type DataLocation } from "./dataLocation.ts";
+import type { ContainerFiles } from "./mounts.ts";
 import { securityKey, type ImageName } from "./settingTables.ts";
 import { isOff } from "./variables.ts";
 

@@ -3,6 +3,7 @@ import { dirname } from "node:path";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readOptionalFile } from "./configFile.ts";
+import { parseMountInfo } from "./mounts.ts";
 import {
   dropPrivileges,
   explainPermissionError,
@@ -20,17 +21,12 @@ import { planStart } from "./startPlan.ts";
 const startScript =
   /\/etc\/confluent\/docker\/run|\/opt\/bitnami\/scripts\/(zookeeper\/)?run\.sh|start-zk\.sh/;
 
-function readMountPoints(): string[] {
-  const lines = readOptionalFile("/proc/self/mountinfo")?.split("\n") ?? [];
-  return lines.flatMap((line) => line.split(" ").at(4) ?? []);
-}
-
 function prepareContainer(command: readonly string[]): string[] {
   // The command can export more variables before it calls the start script.
   if (command.some((arg) => startScript.test(arg))) return [];
   const plan = planStart(
     process.env,
-    { root: "/", mountPoints: readMountPoints() },
+    parseMountInfo(readOptionalFile("/proc/self/mountinfo") ?? ""),
     command[0] === "zkServer.sh",
   );
   for (const warning of plan.warnings) process.stderr.write(`warning: ${warning}\n`);

@@ -14,8 +14,15 @@ import {
   type ConfigFile,
   type SuppliedFile,
 } from "./configFile.ts";
+import {
+  assertConfigFileApplies,
+  assertListApplies,
+  assertNoTemplate,
+  assertNotHidden,
+  discardForeignPorts,
+  joinMarker,
+} from "./conflicts.ts";
 import { assertJaasFileExists, findJaasFiles, listCredentialFiles } from "./credentialFiles.ts";
-import { assertNoTemplate, checkConfluentLogs, warnAboutAnonymousVolumes } from "./confluentChecks.ts";
 import {
   findImageOfDataDir,
   findOtherLocations,
@@ -26,7 +33,7 @@ import {
   hasWurstmeisterMount,
   restrictToVolumes,
   selectLocation,
-  type ContainerFiles,
+  sortLocations,
   type DataLocation,
 } from "./dataLocation.ts";
 import {
@@ -37,6 +44,7 @@ import {
   type MemberList,
   type RequestedId,
 } from "./members.ts";
+import type { ContainerFiles } from "./mounts.ts";
 import { applyScaling } from "./scaling.ts";
 import { buildImageFlags, getWhitelistOption, readLogLevel, selectOptionVariables } from "./serverOptions.ts";
 import { defaultsByImage, officialSettings, type ImageName } from "./settingTables.ts";
@@ -109,9 +117,12 @@ export function planStart(
   const container = inspectContainer(new Variables(env), containerFiles);
   const { variables, images, list, location, configFile, isWurstmeister } = container;
   const scripts = container.scripts.map(({ text }) => text);
+  const isTranslated = configFile === null && container.addressTemplate === undefined;
+  const markers = isTranslated ? discardForeignPorts(containerFiles, variables, images, location) : [];
   const translation = translateVariables(variables, images, list);
   const { id, files: idFiles } = planServerId(container, translation);
-  const markers = configFile?.image === "official" ? [] : checkConfluentLogs(location, variables);
+  if (isTranslated && list !== null && images.includes("Confluent"))
+    assertListApplies(containerFiles, variables, list, location);
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
   const logDir = variables.get("ZOO_LOG_DIR") ?? join(containerFiles.root, "logs");
   const flags = buildImageFlags(variables, isWurstmeister ? "127.0.0.1" : "0.0.0.0");
@@ -180,26 +191,25 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
   };
   const others = addressTemplate === undefined ? findOtherLocations(files, images, official) : [];
   const configured = configFile === null ? null : getConfiguredLocation(configFile);
+  for (const each of configFile?.image === "official" ? [configured] : [configured, official])
+    if (each !== null) assertNotHidden(files, each);
   let location = official;
   if (configFile?.image !== "official") {
-    // An explicit ZOO_DATA_DIR takes precedence over empty volumes.
-    const isExplicit = official.dataDir !== join(files.root, "data") && images.length === 0;
-    const candidates = isExplicit ? [official, ...others] : [...others, official];
     const usable = configured === null ? null : restrictToVolumes(files, configured);
-    location = selectLocation(usable === null ? candidates : [usable, ...candidates], variables.warnings);
+    const candidates = sortLocations(
+      files,
+      [...(usable === null ? [] : [usable]), ...others, official],
+      listLikelyImages(files, images, list, configFile),
+    );
+    location = selectLocation(files, candidates, variables.warnings);
     if (configured !== null && usable === null && configured.dataDir !== location.dataDir)
       variables.warnings.push(
         `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume`,
       );
-    if (!hasData(location.dataDir)) warnAboutAnonymousVolumes(files, variables.warnings);
   } else if (configured !== null) {
+    assertConfigFileApplies(files, configFile, configured, others, images);
     const image = findImageOfDataDir(files, configured.dataDir);
     if (image !== null) location = { ...configured, image };
-    for (const { dataDir } of others)
-      if (dataDir !== configured.dataDir && hasData(dataDir))
-        variables.warnings.push(
-          `ignoring the data in ${dataDir}, because ${configFile.path} sets another dataDir`,
-        );
   }
   const image = list?.image ?? (location.image === "official" ? images.at(0) : location.image) ?? "official";
   const isNative = addressTemplate !== undefined;
@@ -226,6 +236,18 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
   };
 }
 
+/** Returns the images for which the service was probably written, apart from its data volumes. */
+function listLikelyImages(
+  files: ContainerFiles,
+  images: readonly ImageName[],
+  list: MemberList | null,
+  configFile: ConfigFile | null,
+): readonly ImageName[] {
+  if (configFile !== null) return [configFile.image];
+  if (list !== null && getMemberIds(list.lines).length > 1) return [list.image];
+  return images.length === 0 && hasWurstmeisterMount(files) ? ["wurstmeister"] : images;
+}
+
 function findSuppliedId(
   files: ContainerFiles,
   configured: DataLocation | null,
@@ -241,9 +263,6 @@ function findSuppliedId(
   }
   return null;
 }
-
-/** The file with which the operator confirms that all members have the same data. */
-const joinMarker = "joinEnsemble";
 
 /**
  * Throws if standalone data would join an ensemble whose member list the data's image did not read. The other

@@ -10,7 +10,7 @@ const serviceLinkValue = /^(tcp|udp|sctp):\/\//;
 /** A container's variables. Tracks which ones were handled, so that the rest can be reported. */
 export class Variables {
   readonly warnings: string[] = [];
-  readonly #valueByName = new Map<string, string>();
+  readonly #valueByName = new Map<string, string | undefined>();
   readonly #handledNames = new Set<string>();
 
   /** As in the original images, an empty variable counts as unset. */
@@ -40,6 +40,12 @@ export class Variables {
   get(name: string): string | undefined {
     this.#handledNames.add(name);
     return this.peek(name);
+  }
+
+  /** Marks a variable as handled, and treats it as unset from now on. */
+  discard(name: string): void {
+    this.#handledNames.add(name);
+    this.#valueByName.set(name, undefined);
   }
 
   /** Reads a Bitnami flag. DIFFERS: Bitnami treats an unknown value as false, which can disable security. */

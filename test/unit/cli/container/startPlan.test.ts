@@ -10,6 +10,7 @@ import {
   defaultsByImage,
   officialSettings,
 } from "../../../../src/cli/container/settingTables.ts";
+import { parseMountInfo, type ContainerFiles } from "../../../../src/cli/container/mounts.ts";
 import { runFileOperation } from "../../../../src/cli/container/privileges.ts";
 import { planStart, type StartPlan } from "../../../../src/cli/container/startPlan.ts";
 import { parseJaas } from "../../../../src/core/auth/sasl/jaasParser.ts";
@@ -30,8 +31,33 @@ const bitnami = { ALLOW_ANONYMOUS_LOGIN: "yes" };
 const confluentMember = { ...confluent, ZOOKEEPER_SERVER_ID: "2", ZOOKEEPER_SERVERS: "a:1:2;b:1:2;c:1:2" };
 const officialList = "server.1=a:1:2 server.2=b:1:2 server.3=c:1:2";
 
+const confluentDirs = ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"];
+const dockerfile = readFileSync(new URL("../../../../deploy/Dockerfile", import.meta.url), "utf8");
+const imageVolumes = /^VOLUME \[[^\]]+/m.exec(dockerfile)?.[0].match(/\/[^"]+/g) ?? [];
+
+describe("the container's mount table", () => {
+  const id = "0123456789abcdef".repeat(4);
+  for (const [source, isAnonymous] of [
+    [`/var/lib/docker/volumes/${id}/_data`, true],
+    [`/var/lib/containers/storage/volumes/${id}/_data`, true],
+    [`/var/lib/containerd/io.containerd.grpc.v1.cri/containers/${id}/volumes/${id}`, true],
+    [`/containers/storage/overlay-containers/${id}/userdata/mounts/${id}`, true],
+    ["/var/lib/docker/volumes/project_data/_data", false],
+    ["/var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/data", false],
+    ["/", false],
+  ] as const)
+    it(`treats ${source} as ${isAnonymous ? "an anonymous" : "the user's"} volume`, () => {
+      const files = parseMountInfo(`30 20 8:1 ${source} /data rw - ext4 /dev/sda1 rw\n`);
+      expect([files.anonymousVolumes, files.mountPoints]).to.deep.equal(
+        isAnonymous ? [["/data"], []] : [[], ["/data"]],
+      );
+    });
+});
+
 describe("the container start plan", () => {
   let root = "";
+  /** False for a runtime that ignores the VOLUME instruction, as CRI-O does by default. */
+  let hasImageVolumes = true;
   let mountPoints: string[] = [];
 
   before(function () {
@@ -40,8 +66,15 @@ describe("the container start plan", () => {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), "zabra-container-"));
     mountPoints = [];
+    hasImageVolumes = true;
+    for (const dir of imageVolumes) mkdirSync(join(root, dir), { recursive: true });
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+  function getFiles(): ContainerFiles {
+    const volumes = hasImageVolumes ? imageVolumes.map((dir) => join(root, dir)) : [];
+    return { root, mountPoints, anonymousVolumes: volumes.filter((dir) => !mountPoints.includes(dir)) };
+  }
 
   function write(path: string, contents: string | Buffer = ""): string {
     const fullPath = path.startsWith(root) ? path : join(root, path);
@@ -62,7 +95,7 @@ describe("the container start plan", () => {
 
   /** Carries out the plan, and loads the resulting configuration as the server does. */
   function start(env: Env): Started {
-    const plan = planStart(env, { root, mountPoints });
+    const plan = planStart(env, getFiles());
     for (const { path, contents } of plan.files) write(path, contents);
     const loaded = loadConfig({ file: join(root, "conf/zoo.cfg"), env: { ...env, ...plan.exports } });
     const getValue = (key: string): string | undefined =>
@@ -187,7 +220,7 @@ describe("the container start plan", () => {
       { ZOO_SERVERS: officialList, ZOO_CFG_EXTRA: "secureClientPort=2281" },
     ];
     for (const env of cases) {
-      const { files } = planStart(env, { root, mountPoints });
+      const { files } = planStart(env, getFiles());
       expect(files.map(({ contents }) => String(contents)).join(""))
         .to.match(/^secureClientPort=2281$/m)
         .and.not.match(/2181/);
@@ -196,7 +229,7 @@ describe("the container start plan", () => {
 
   it("keeps a line break in a value from adding a setting", () => {
     const env = { ...confluent, ZOOKEEPER_ADMIN_COMMAND_URL: "/a\nskipACL=yes" };
-    const { files } = planStart(env, { root, mountPoints });
+    const { files } = planStart(env, getFiles());
     expect(files.map(({ contents }) => String(contents)).join("")).to.contain("/a\\nskipACL=yes\n");
   });
 
@@ -236,7 +269,8 @@ describe("the container start plan", () => {
       "/var/lib/zookeeper/data",
       "/var/lib/zookeeper/log",
     ],
-    [["/var/lib/zookeeper"], "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"],
+    [["/var/lib/zookeeper"], "/var/lib/zookeeper/zabra-data", "/var/lib/zookeeper/zabra-data"],
+    [["/opt/zookeeper-3.4.13"], "/opt/zookeeper-3.4.13/zabra-data", "/opt/zookeeper-3.4.13/zabra-data"],
     [["/var/lib/zookeeper/data"], "/var/lib/zookeeper/data", "/var/lib/zookeeper/data"],
     [["/bitnami"], "/bitnami/zookeeper/data", "/bitnami/zookeeper/data"],
     [["/bitnami/zookeeper"], "/bitnami/zookeeper/data", "/bitnami/zookeeper/data"],
@@ -250,6 +284,106 @@ describe("the container start plan", () => {
       rmSync(join(root, "conf"), { recursive: true });
       expect(getDirs(start({}))).to.deep.equal([dataDir, logDir]);
     });
+
+  for (const [env, dataDir, logDir] of [
+    [confluent, ...confluentDirs],
+    [{}, "/opt/zookeeper-3.4.13/data", "/opt/zookeeper-3.4.13/data"],
+    [{}, "/opt/zookeeper-3.4.6/data", "/opt/zookeeper-3.4.6/data"],
+  ] as [Env, string, string][])
+    it(`prefers the data in the anonymous volume ${dataDir} to an empty volume`, () => {
+      mount("/data", "/var/lib/zookeeper");
+      writeData(dataDir, logDir);
+      const started = start(env);
+      expect(getDirs(started)).to.deep.equal([dataDir, logDir]);
+      expect(started.plan.warnings).to.contain(
+        `${root}/data is empty and remains unused, because the server uses ${root}${dataDir}`,
+      );
+    });
+
+  for (const mounts of [[], [confluentDirs[0]], [confluentDirs[1]]])
+    it(`replays the logs of Confluent's ZooKeeper 3.4 with the volumes [${mounts.join()}]`, () => {
+      mount(...mounts);
+      mkdirSync(join(root, confluentDirs[0], "version-2"));
+      write(`${confluentDirs[1]}/version-2/log.1`);
+      const started = start(confluent);
+      expect(getDirs(started)).to.deep.equal(confluentDirs);
+      expect(started.config.disk.snapshotTrustEmpty).to.equal(true);
+      writeData("/data", "/datalog");
+      expect(() => start(confluent)).to.throw(/found ZooKeeper data in/);
+    });
+
+  it("starts in Confluent's anonymous volumes only if the user mounted no data volume", () => {
+    expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
+    mount("/data");
+    expect(getDirs(start(confluent))).to.deep.equal(["/data", "/datalog"]);
+  });
+
+  it("uses Confluent's directories in a parent volume if the runtime creates no anonymous volumes", () => {
+    hasImageVolumes = false;
+    mount("/var/lib/zookeeper");
+    expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
+  });
+
+  it("rejects a configured directory that an anonymous volume hides in the user's volume", () => {
+    mount("/var/lib/zookeeper");
+    const pattern = /anonymous volume at \S+ hides that directory of your volume/;
+    expect(() => start({ ZOO_DATA_DIR: root + confluentDirs[0] })).to.throw(pattern);
+    expect(() => start({ ZOO_DATA_LOG_DIR: root + confluentDirs[1] })).to.throw(pattern);
+    write("/conf/zoo.cfg", `dataDir=${root}${confluentDirs[0]}\nclientPort=2181\n`);
+    expect(() => start({})).to.throw(pattern);
+    write("/conf/zoo.cfg", `dataDir=${root}/var/lib/zookeeper\nclientPort=2181\n`);
+    expect(start({}).getValue("dataDir")).to.equal("/var/lib/zookeeper");
+  });
+
+  for (const [env, dataDir] of [
+    [bitnami, "/bitnami/zookeeper/data"],
+    [confluent, confluentDirs[0]],
+  ] as const)
+    it(`rejects a /conf/zoo.cfg that would abandon ${dataDir}`, () => {
+      mount(dataDir);
+      write("/conf/zoo.cfg", `dataDir=${root}/data\nclientPort=2181\n`);
+      expect(() => start(env)).to.throw(/is on your volume, but \S+ sets dataDir=/);
+      writeData("/data");
+      expect(start(env).getValue("dataDir")).to.equal("/data");
+      writeData(dataDir);
+      expect(() => start(env)).to.throw(/contains ZooKeeper data, but \S+ sets dataDir=/);
+    });
+
+  it("applies ZOO_SERVERS beside Confluent's variables only if the service suits the official image", () => {
+    const env = { ...confluent, ZOO_MY_ID: "1", ZOO_SERVERS: officialList };
+    const pattern = /ZOO_SERVERS lists an ensemble, but the ZOOKEEPER_\* variables describe a standalone/;
+    expect(() => start(env)).to.throw(pattern);
+    const started = start({ ...env, ZOO_SERVERS: officialList.replaceAll(":2", ":2;2181") });
+    expect([started.config.ensemble?.sid, ...getDirs(started)]).to.deep.equal([1n, "/data", "/datalog"]);
+    expect(started.plan.warnings.join()).to.match(pattern);
+    mount("/data");
+    expect(start(env).config.ensemble?.sid).to.equal(1n);
+    write(`${confluentDirs[0]}/version-2/snapshot.0`);
+    expect(() => start(env)).to.throw(pattern);
+  });
+
+  for (const [name, dataDir, logDir] of [
+    ["ZOOKEEPER_CLIENT_PORT", "/data", "/datalog"],
+    ["ZOO_PORT_NUMBER", "/data", "/datalog"],
+    ["ZOOKEEPER_CLIENT_PORT", "/bitnami/zookeeper/data", "/bitnami/zookeeper/data"],
+    ["ZOO_PORT", "/opt/zookeeper-3.4.13/data", "/opt/zookeeper-3.4.13/data"],
+  ]) {
+    it(`keeps existing data in ${dataDir} on port 2181 despite ${name}`, () => {
+      mount(dataDir);
+      writeData(dataDir, logDir);
+      const { plan, getValue } = start({ [name]: "32181" });
+      expect(getValue("clientPort")).to.equal("2181");
+      expect(plan.warnings).to.have.length(1);
+      expect(plan.warnings[0]).to.contain(`ignoring ${name}`);
+    });
+
+    it(`keeps the port of ${name} if it applied at the first start in ${dataDir}`, () => {
+      mount(dataDir);
+      expect(start({ [name]: "32181" }).plan.warnings.join()).to.contain(`${name} sets the client port`);
+      writeData(dataDir, logDir);
+      expect(start({ [name]: "32181" }).getValue("clientPort")).to.equal("32181");
+    });
+  }
 
   it("runs as Bitnami's user on Bitnami's volume", () => {
     mount("/bitnami/zookeeper");
@@ -274,7 +408,7 @@ describe("the container start plan", () => {
     ["/data", "/var/lib/zookeeper/data"],
   ])
     it(`keeps the directories ${dataDir} and ${logDir} that an earlier release was configured with`, () => {
-      mount("/var/lib/zookeeper");
+      mount("/var/lib/zookeeper/data");
       writeData(dataDir, logDir);
       const env = { ...confluent, ZOO_DATA_DIR: root + dataDir, ZOO_DATA_LOG_DIR: root + logDir };
       expect(getDirs(start(env))).to.deep.equal([dataDir, logDir]);
@@ -297,26 +431,10 @@ describe("the container start plan", () => {
     expect(getDirs(start({ ...confluent, ZOOKEEPER_SERVER_ID: "2" }))).to.deep.equal(["/data", "/datalog"]);
   });
 
-  it("rejects Confluent's snapshots without their logs until the user accepts the loss", () => {
+  it("warns about Confluent's snapshots without their logs", () => {
     mount("/var/lib/zookeeper/data");
     write("/var/lib/zookeeper/data/version-2/snapshot.0");
-    expect(() => start(confluent)).to.throw(/docker cp .*docker volume ls .*ZABRA_ACCEPT_MISSING_LOGS=true/);
-    start({ ...confluent, ZABRA_ACCEPT_MISSING_LOGS: "true" });
-    expect(start(confluent).plan.warnings).to.deep.equal([]);
-  });
-
-  it("restarts on its own snapshot without logs in Confluent's data directory", () => {
-    mount("/var/lib/zookeeper/data");
-    start(confluent);
-    write("/var/lib/zookeeper/data/version-2/snapshot.0");
-    expect(start(confluent).plan.warnings).to.deep.equal([]);
-  });
-
-  it("warns about a volume with only the mount points of Confluent's anonymous volumes", () => {
-    mount("/var/lib/zookeeper");
-    for (const name of ["data", "log"]) mkdirSync(join(root, "var/lib/zookeeper", name));
-    expect(start(confluent).plan.warnings.join()).to.match(/old data is in the anonymous volumes/);
-    expect(start(confluent).plan.warnings).to.deep.equal([]);
+    expect(start(confluent).plan.warnings.join()).to.match(/snapshots but no transaction logs/);
   });
 
   it("rejects Confluent's configuration template", () => {
@@ -370,6 +488,7 @@ describe("the container start plan", () => {
 
   for (const dir of [wurstmeister, "/opt/bitnami/zookeeper"]) {
     it(`uses /data and the mounted myid if the dataDir of ${dir} is not on a volume`, () => {
+      hasImageVolumes = false;
       mountFile(`${dir}/conf/zoo.cfg`, `dataDir=data\n${ensembleFile}`);
       mountFile(`${dir}/data/myid`, "3\n");
       const started = start({});
@@ -395,21 +514,13 @@ describe("the container start plan", () => {
       for (let count = 0; count < 2; count++) {
         const plan = planStart(
           { ...env, JVMFLAGS: `-Djava.security.auth.login.config=${jaasFile}` },
-          { root, mountPoints },
+          getFiles(),
         );
         for (const { path, contents } of plan.files) write(path, contents);
         expect(plan.exports["SERVER_JVMFLAGS"]).to.contain("serverAddress=127.0.0.1");
         expect(plan.credentialFiles).to.contain(jaasFile);
       }
     });
-
-  it("rejects Confluent's snapshots if a parent volume has only an unused log directory", () => {
-    mount("/var/lib/zookeeper", "/var/lib/zookeeper/data");
-    write("/var/lib/zookeeper/data/version-2/snapshot.0");
-    expect(() => start(confluent)).to.throw(/no transaction logs/);
-    mkdirSync(join(root, "var/lib/zookeeper/log/version-2"), { recursive: true });
-    expect(getDirs(start(confluent))[1]).to.equal("/var/lib/zookeeper/log");
-  });
 
   it("uses a log volume alone only with Confluent's variables", () => {
     mount("/var/lib/zookeeper/log");
@@ -422,13 +533,13 @@ describe("the container start plan", () => {
     writeData("/bitnami/zookeeper/data");
     writeData("/data", "/datalog");
     utimesSync(join(root, "datalog/version-2/log.1"), new Date("2099-01-02"), new Date("2099-01-02"));
-    expect(() => start(bitnami)).to.throw(/, and \S+ was last written at 2099-01-02.*Earlier Zabra.*Back up/);
+    expect(() => start(bitnami)).to.throw(/, and \S+ was last written at 2099-01-02.*Zabra 0.1.0.*Back up/);
   });
 
   it("names KAFKA_OPTS if its JAAS file is missing, unless the command can still create the file", () => {
     const env = { ...confluent, KAFKA_OPTS: `-Djava.security.auth.login.config=${root}/missing` };
     expect(() => start(env)).to.throw(/^KAFKA_OPTS: the JAAS file/);
-    expect(() => planStart(env, { root, mountPoints }, false)).not.to.throw();
+    expect(() => planStart(env, getFiles(), false)).not.to.throw();
   });
 
   it("advises a tmpfs if the configuration directory is read-only", () => {

@@ -1,0 +1,144 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { ZabraError } from "../../util/zabraError.ts";
+import type { ConfigFile } from "./configFile.ts";
+import { hasData, hasEpoch, hasLogs, listImageDirs, type DataLocation } from "./dataLocation.ts";
+import { getMemberIds, hasConfluentMembers, type MemberList } from "./members.ts";
+import { findVolume, isOnUserVolume, type ContainerFiles } from "./mounts.ts";
+import type { ImageName } from "./settingTables.ts";
+import { unquote, type Variables } from "./variables.ts";
+
+/*
+ * The entry point cannot see which image a service was written for. These checks handle services that mix
+ * the files, volumes or variables of several images, of which the previous image read only its own.
+ */
+
+/** The file with which the operator confirms that all members have the same data. */
+export const joinMarker = "joinEnsemble";
+
+/** The file that shows that the data has been served with another image's variables since the first start. */
+const mixedVariablesMarker = "mixedVariables";
+
+/** Throws if the user supplied the template from which Confluent's image generates its configuration. */
+export function assertNoTemplate({ root }: ContainerFiles): void {
+  const path = join(root, "etc/confluent/docker/zookeeper.properties.template");
+  if (existsSync(path))
+    throw new ZabraError(
+      `${path} is mounted or edited, but this image cannot apply templates`,
+      "list the settings that you added in ZOO_CFG_EXTRA, and remove the mount or the command that edits the file",
+    );
+}
+
+/**
+ * Throws if one of this image's anonymous volumes covers a configured directory in the user's volume. The
+ * previous image had no volume there, so the covered directory can contain data.
+ */
+export function assertNotHidden(files: ContainerFiles, { image, dataDir, dataLogDir }: DataLocation): void {
+  for (const dir of [dataDir, dataLogDir]) {
+    const volume = findVolume(files, dir);
+    if (volume === undefined || isOnUserVolume(files, dir) || existsSync(join(dir, "version-2"))) continue;
+    const parent = findVolume({ ...files, anonymousVolumes: [] }, dir);
+    const isForeign = listImageDirs(files).some((known) => known.dir === volume && known.image !== image);
+    if (parent !== undefined && isForeign)
+      throw new ZabraError(
+        `this image's anonymous volume at ${volume} hides that directory of your volume at ${parent}`,
+        `your data is unchanged. Mount your volume at /zookeeper instead, and replace ${parent} with ` +
+          "/zookeeper in ZOO_DATA_DIR, ZOO_DATA_LOG_DIR or zoo.cfg",
+      );
+  }
+}
+
+/** Throws if /conf/zoo.cfg would abandon the data or the volume of an image that does not read that file. */
+export function assertConfigFileApplies(
+  files: ContainerFiles,
+  { path }: ConfigFile,
+  configured: DataLocation,
+  others: readonly DataLocation[],
+  images: readonly ImageName[],
+): void {
+  const isConfigured = (dir: string): boolean => [configured.dataDir, configured.dataLogDir].includes(dir);
+  const isSettled = hasData(configured.dataDir) || isOnUserVolume(files, configured.dataDir);
+  for (const { image, dataDir, dataLogDir } of others) {
+    const dirs = [dataDir, dataLogDir].filter((dir) => !isConfigured(dir));
+    // Bitnami's candidate can borrow the official log directory, which alone is no sign of Bitnami's data.
+    const usedDir = dirs.find((dir) => hasData(dir) && (dir === dataDir || image === "Confluent"));
+    const isUnusedVolume =
+      !isSettled && dirs.includes(dataDir) && images.includes(image) && isOnUserVolume(files, dataDir);
+    if (usedDir === undefined && !isUnusedVolume) continue;
+    throw new ZabraError(
+      `${usedDir === undefined ? `${dataDir} is on your volume` : `${usedDir} contains ZooKeeper data`}, ` +
+        `but ${path} sets dataDir=${configured.dataDir}`,
+      `the ${image} image does not read ${path}. If the service was written for that image, remove the ` +
+        `mount of that file. Otherwise, remove the volume that contains ${usedDir ?? dataDir}`,
+    );
+  }
+}
+
+/**
+ * Throws if a service with Confluent's variables has members only in ZOO_SERVERS, which Confluent's image
+ * ignores, unless the rest of the service shows that it was written for an image that reads the variable.
+ */
+export function assertListApplies(
+  files: ContainerFiles,
+  variables: Variables,
+  list: MemberList,
+  { image, dataDir }: DataLocation,
+): void {
+  if (hasConfluentMembers(variables) || getMemberIds(list.lines).length < 2) return;
+  // The current official image serves clients only if its own variables name a port.
+  const namesPort =
+    list.image !== "official" ||
+    variables.peek("ZOO_PORT") !== undefined ||
+    /;|clientPort=/.test([...list.lines, variables.peek("ZOO_CFG_EXTRA")].join());
+  const isConfirmed = hasEpoch(dataDir) || existsSync(join(dataDir, joinMarker));
+  const isOtherImage =
+    image !== "Confluent" && (namesPort || hasData(dataDir) || isOnUserVolume(files, dataDir));
+  const reason = "ZOO_SERVERS lists an ensemble, but the ZOOKEEPER_* variables describe a standalone server";
+  const hint =
+    "if the service was written for Confluent's image, remove ZOO_SERVERS, which that image ignores. " +
+    "Otherwise, remove the ZOOKEEPER_* variables";
+  if (!isConfirmed && !isOtherImage) throw new ZabraError(reason, hint);
+  variables.warnings.push(`${reason}, so this server waits for a quorum; ${hint}`);
+}
+
+const portVariables = [
+  { image: "official", name: "ZOO_PORT" },
+  { image: "Bitnami", name: "ZOO_PORT_NUMBER" },
+  { image: "Confluent", name: "ZOOKEEPER_CLIENT_PORT" },
+] as const;
+
+/**
+ * Discards the port variables that the data directory's image ignores, so that existing data stays on its
+ * port. Returns the marker files to create.
+ */
+export function discardForeignPorts(
+  files: ContainerFiles,
+  variables: Variables,
+  images: readonly ImageName[],
+  { image, dataDir, dataLogDir }: DataLocation,
+): string[] {
+  const ports = portVariables.flatMap((entry) => {
+    const value = variables.peek(entry.name);
+    return value === undefined ? [] : [{ ...entry, port: unquote(value) }];
+  });
+  const ownPort = ports.find((entry) => entry.image === image)?.port;
+  const marker = join(dataDir, mixedVariablesMarker);
+  const isFirstStart = !hasData(dataDir) && !hasLogs(dataLogDir);
+  const isSettled = ownPort !== undefined || (!isFirstStart && !existsSync(marker));
+  for (const { name, port, image: owner } of ports) {
+    if (port === (ownPort ?? "2181")) continue;
+    if (isSettled) {
+      variables.discard(name);
+      variables.warnings.push(
+        `ignoring ${name}, because ${dataDir} belongs to the ${image} image, which ignores that variable; ` +
+          `to change the port, set ZOO_CFG_EXTRA=clientPort=${port}`,
+      );
+    } else if (isOnUserVolume(files, dataDir) || images.length > 1)
+      variables.warnings.push(
+        `${name} sets the client port to ${port}, although only the ${owner} image reads that variable; ` +
+          "if your clients use port 2181, remove the variable",
+      );
+  }
+  const isMixed = [...images, ...ports.map((entry) => entry.image)].some((other) => other !== image);
+  return isFirstStart && isMixed ? [marker] : [];
+}

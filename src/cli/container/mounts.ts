@@ -1,0 +1,48 @@
+import { join } from "node:path";
+
+/** The container's file system. */
+export interface ContainerFiles {
+  /** The directory in which the other images' paths are resolved: `/`, except in tests. */
+  readonly root: string;
+  /** The paths at which the user mounted something. */
+  readonly mountPoints: readonly string[];
+  /** The paths of the anonymous volumes, which the runtime creates for the image's VOLUME instruction. */
+  readonly anonymousVolumes: readonly string[];
+}
+
+/**
+ * Matches the source of an anonymous volume, whose name is a random ID: `volumes/<ID>/_data` in Docker and
+ * Podman, `volumes/<ID>` in containerd, and `mounts/<ID>` in CRI-O.
+ */
+const anonymousSource = /\/[0-9a-f]{64}\/_data$|\/(volumes|mounts)\/[0-9a-f]{64}$/;
+
+/** Parses /proc/self/mountinfo. Later mounts hide earlier mounts at the same path. */
+export function parseMountInfo(text: string): ContainerFiles {
+  const sourceByPath = new Map(
+    text.split("\n").flatMap((line) => {
+      const fields = line.split(" ");
+      return fields.length > 4 ? [[fields[4], fields[3]] as const] : [];
+    }),
+  );
+  const listPaths = (isAnonymous: boolean): string[] =>
+    [...sourceByPath].flatMap(([path, source]) =>
+      anonymousSource.test(source) === isAnonymous ? [path] : [],
+    );
+  return { root: "/", mountPoints: listPaths(false), anonymousVolumes: listPaths(true) };
+}
+
+export const isWithin = (path: string, dir: string): boolean => `${path}/`.startsWith(`${dir}/`);
+
+/** Returns the mount point of the volume that stores the data in `dir`. A mounted myid is no volume. */
+export function findVolume(files: ContainerFiles, dir: string): string | undefined {
+  return [...files.mountPoints, ...files.anonymousVolumes]
+    .filter((path) => path !== files.root && isWithin(join(dir, "version-2"), path))
+    .toSorted((a, b) => a.length - b.length)
+    .at(-1);
+}
+
+/** Returns true if the data in `dir` is on a volume that the user mounted. */
+export function isOnUserVolume(files: ContainerFiles, dir: string): boolean {
+  const volume = findVolume(files, dir);
+  return volume !== undefined && files.mountPoints.includes(volume);
+}
