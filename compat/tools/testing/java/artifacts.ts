@@ -1,7 +1,7 @@
 /* Checks the Maven artifacts, in the Java project of the testing guide. */
 import assert from "node:assert/strict";
-import { chmodSync, mkdirSync, readdirSync, readFileSync, truncateSync } from "node:fs";
-import { join } from "node:path";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { check } from "../../../../test/harness/results.ts";
 import { assertFails, checkIsolated, copyIntoProject, run } from "../project.ts";
 import { switchUser, type Shell } from "../user.ts";
@@ -44,6 +44,13 @@ export async function checkJavaArtifacts(shell: Shell): Promise<void> {
       assert.match(await run(shell, `${java(tmp)} curator`), done);
     },
   );
+
+  await check("deletes the partial copy of a JVM that was killed during the extraction", async () => {
+    const [executable] = listFiles(tmp);
+    writeFileSync(join(dirname(executable), `partial-${basename(executable)}-1.tmp`), "");
+    assert.match(await run(shell, java(tmp)), done);
+    assert.deepEqual(listFiles(tmp), [executable]);
+  });
 
   const stranger = { ...shell, prefix: switchUser(65533) };
   await checkIsolated(
