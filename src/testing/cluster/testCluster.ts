@@ -16,6 +16,7 @@ import { maxServers } from "./memberConfig.ts";
 import type { MemberNetwork } from "./memberNetwork.ts";
 import { pollUntil } from "./polling.ts";
 import { parseSessionId } from "./sessionIds.ts";
+import { omitStopWarnings } from "./stopWarnings.ts";
 import type { ClusterOptions, ConnectionEvent, SessionId, SessionInfo } from "./types.ts";
 import { realSessionClock, VirtualSessionClock } from "./virtualClocks.ts";
 
@@ -96,7 +97,10 @@ export class TestCluster {
     const deps: MemberDeps = {
       options,
       ports,
-      log: createExpiryTrackingLog(log, (id) => this.#connectionTracker.onSessionExpired(id)),
+      log: createExpiryTrackingLog(
+        omitStopWarnings(log, () => this.members.some(({ state }) => state === "stopped")),
+        (id) => this.#connectionTracker.onSessionExpired(id),
+      ),
       connections: this.#connectionTracker,
       diskFaults: this.#diskFaults,
       network,

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import type { ClusterMember } from "../../../src/testing/cluster/clusterMember.ts";
-import type { TestCluster } from "../../../src/testing/cluster/testCluster.ts";
+import { startCluster, type TestCluster } from "../../../src/testing/cluster/testCluster.ts";
 import { encodeCreateBody } from "../../harness/rawClient.ts";
 import { ClusterClient, Op, withCluster } from "./clusterClient.ts";
 
@@ -33,6 +33,24 @@ const createWithRetry = async ({ connectString }: ClusterMember, path: string): 
 };
 
 describe("a three-server test cluster", () => {
+  it("logs no disconnect warning when a server is stopped on request", async () => {
+    const warnings: string[] = [];
+    const record = (message: string): void => void warnings.push(message);
+    const cluster = await startCluster({
+      servers: 3,
+      log: { info: () => undefined, warn: record, error: record },
+    });
+    try {
+      for (const member of cluster.members) {
+        await member.stop();
+        await member.start();
+      }
+    } finally {
+      await cluster.stop();
+    }
+    expect(warnings.filter((text) => /is gone: closed|role is over: closed/.test(text))).to.deep.equal([]);
+  });
+
   it(
     "elects a new leader when the leader is stopped",
     withCluster({ servers: 3 }, async (cluster) => {
