@@ -77,7 +77,7 @@ export function listImageDirs(files: ContainerFiles): { image: ImageName; dir: s
 
 const isOnVolume = (files: ContainerFiles, dir: string): boolean => findVolume(files, dir) !== undefined;
 
-/** Returns true if the user mounted anything in a versioned installation directory of wurstmeister's image. */
+/** Returns true if the user mounted anything in a versioned directory of wurstmeister's image. */
 export function hasWurstmeisterMount({ root, mountPoints }: ContainerFiles): boolean {
   return mountPoints.some((path) => path.startsWith(join(root, "opt/zookeeper-3.4.")));
 }

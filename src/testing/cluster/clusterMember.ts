@@ -53,6 +53,8 @@ export class ClusterMember {
   #maxFrameBytes = 0;
   #isPaused = false;
   #isIsolated = false;
+  /** Whether a requested stop is in progress. */
+  isStopping = false;
   /** The start or stop in progress, used to serialize starts and stops. */
   #pendingTransition: Promise<void> = Promise.resolve();
 
@@ -208,7 +210,8 @@ export class ClusterMember {
       if (server === null) return;
       this.#server = null;
       this.#closeSilencedConnections();
-      await server.stop();
+      this.isStopping = true;
+      await server.stop().finally(() => (this.isStopping = false));
     });
   }
 

@@ -98,7 +98,7 @@ export class TestCluster {
       options,
       ports,
       log: createExpiryTrackingLog(
-        omitStopWarnings(log, () => this.members.some(({ state }) => state === "stopped")),
+        omitStopWarnings(log, () => this.members.some(({ isStopping }) => isStopping)),
         (id) => this.#connectionTracker.onSessionExpired(id),
       ),
       connections: this.#connectionTracker,
