@@ -66,9 +66,10 @@ export class Slab {
 const maxRetentionRatio = 64;
 
 /**
- * Returns bytes[start, end) in a form that is safe to retain. The source must never be overwritten, which
- * holds for socket data. Usually returns a view, because copying every range would allocate enough off-heap
- * memory to trigger several full garbage collections per second.
+ * Returns bytes[start, end) in a form that is safe to retain. The source must never be overwritten. That
+ * holds for client input, which `ClientSocket` copies to a slab, but not for the sockets' shared read buffer.
+ * Usually returns a view, because copying every range would allocate enough off-heap memory to trigger
+ * several full garbage collections per second.
  */
 export function retainRange(
   bytes: Uint8Array,

@@ -125,9 +125,9 @@ export class ZooKeeperServer extends CoreContext {
   }
 
   /**
-   * Handles the frame in bytes[start, end) without retaining the buffer. Returns false if the connection is
-   * paused or closed. The I/O layer must then stop delivering frames: until `Effects.resume` is called if the
-   * connection is paused, or permanently if it is closed.
+   * Handles the frame in bytes[start, end), which the caller must never overwrite. Returns false if the
+   * connection is paused or closed. The I/O layer must then stop delivering frames: until `Effects.resume` is
+   * called if the connection is paused, or permanently if it is closed.
    */
   handleFrame(connection: ClientConnection, bytes: Uint8Array, start: number, end: number): boolean {
     this.metrics.counters.bytesReceivedCount.add(end - start + 4);

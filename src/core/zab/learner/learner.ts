@@ -325,10 +325,7 @@ const dialBackoffFactors = [0.02, 0.04, 0.08, 0.16, 0.3, 0.6];
  * until initLimit expires.
  */
 const maxDialAttempts = 26;
-/**
- * An observer gives up after 0.4 s, as in ZooKeeper. It dials only a leader that has already been elected,
- * and no quorum waits for it.
- */
+/** An observer gives up after 0.4 s, as in ZooKeeper, because no quorum waits for it. */
 const maxObserverDialAttempts = 10;
 
 /** A leader that confirms many syncs sends PINGs much more often than ECHO is needed. */
