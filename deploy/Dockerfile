@@ -28,9 +28,10 @@ RUN userdel --remove node \
  && groupadd --gid 1000 zookeeper \
  && useradd --uid 1000 --gid zookeeper --no-create-home --home-dir / zookeeper \
  && install --directory --owner=zookeeper --group=0 --mode=775 /conf /data /datalog /logs \
-    /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log /etc/kafka \
-    /opt/zookeeper-3.4.6/data /opt/zookeeper-3.4.13/data \
+    /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log /etc/kafka /opt/zookeeper-3.4.13/data \
  && install --directory --owner=1001 --group=0 --mode=775 /bitnami /bitnami/zookeeper /bitnami/zookeeper/data
+# Docker copies this file into a new volume, which distinguishes it from a volume that Confluent's image has used.
+RUN touch /var/lib/zookeeper/.zabra
 # Link the official image's installation directory, for scripts that use absolute paths. Create only one link, because
 # scripts expect /apache-zookeeper-*-bin to expand to a single path.
 ARG APACHE_VERSION=3.9.6
@@ -58,9 +59,8 @@ COPY --from=build /zabra/node_modules/@koromix /zabra/node_modules/@koromix
 
 # Scripts call bin/zkServer.sh relative to the working directory.
 WORKDIR /zabra
-# When Compose replaces a container, it reattaches an anonymous volume only if the new image declares the same path.
-VOLUME ["/data", "/datalog", "/logs", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log", \
-    "/opt/zookeeper-3.4.6/data", "/opt/zookeeper-3.4.13/data"]
+# The other images' directories are not volumes, which would hide the data in a volume that is mounted above them.
+VOLUME ["/data", "/datalog", "/logs"]
 # The client, quorum, election and AdminServer ports.
 EXPOSE 2181 2888 3888 8080
 ENTRYPOINT ["/docker-entrypoint.sh"]

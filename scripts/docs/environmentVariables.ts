@@ -249,6 +249,11 @@ export const variableGroups: readonly VariableGroup[] = [
       ["ZOOKEEPER_SERVER_ID", "`1`", "The server ID. Required in an ensemble."],
       ["ZOOKEEPER_SERVERS", "none", "The members in ID order, such as `zoo1:2888:3888;zoo2:2888:3888`."],
       [
+        "ZABRA_ACCEPT_MISSING_LOGS",
+        "`false`",
+        "Zabra only. Starts from the snapshots in `/var/lib/zookeeper/data` although their logs are missing. Loses all later writes.",
+      ],
+      [
         "ZOOKEEPER_GROUPS ZOOKEEPER_WEIGHTS",
         "none",
         "The `group.N` and `weight.N` values, separated by semicolons.",

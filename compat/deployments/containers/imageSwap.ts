@@ -2,16 +2,15 @@
 //
 //   npx tsx compat/deployments/containers/imageSwap.ts
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { spawn, spawnSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type ConnectOptions } from "../../../src/client/node/nodeClient.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { repoRoot } from "../../harness/paths.ts";
 import { imageName } from "./buildImage.ts";
-import { eventually, run } from "./commands.ts";
+import { eventually, getCacheDir, run } from "./commands.ts";
 import { enterPodmanNamespace, podman } from "./containerHelpers.ts";
-import { installCondaPackages } from "./kubernetesTools.ts";
 
 /** The parts of a Compose service that matter to the image. */
 interface Service {
@@ -22,7 +21,20 @@ interface Service {
   readonly command?: readonly string[];
 }
 
-installCondaPackages(["docker-compose=5.5.1"]);
+const composeDir = join(getCacheDir(), "docker-compose-5.5.1");
+const composeMarker = join(composeDir, "complete");
+
+/** Installs Compose, or prints why its cases are skipped. installCondaPackages would skip all cases. */
+function installCompose(): void {
+  const args = ["create", "-y", "-q", "-p", composeDir, "-c", "conda-forge", "docker-compose=5.5.1"];
+  const { status, stderr, error } = spawnSync("micromamba", args, { encoding: "utf8" });
+  if (status === 0) return writeFileSync(composeMarker, "");
+  const reason = error?.message ?? stderr.trim().split("\n").at(-1);
+  process.stdout.write(`skipped the Compose cases: cannot install docker-compose: ${reason}\n`);
+}
+
+// The script runs a second time in podman's namespace, which has no network.
+if (process.env["ENGINE_ARCHIVE"] === undefined && !existsSync(composeMarker)) installCompose();
 const tempDir = await enterPodmanNamespace();
 const secretsDir = join(tempDir, "secrets");
 cpSync(join(repoRoot, "test/fixtures/tls"), secretsDir, { recursive: true });
@@ -107,7 +119,7 @@ const socketUrl = `unix://${join(tempDir, "socket")}`;
 const podmanService = spawn("podman", ["system", "service", "--time=0", socketUrl], { stdio: "ignore" });
 const composeFile = join(tempDir, "compose.json");
 const runCompose = (...args: readonly string[]): Promise<string> =>
-  run(["docker-compose", "--project-name=swap", `--file=${composeFile}`, ...args], {
+  run([join(composeDir, "bin/docker-compose"), "--project-name=swap", `--file=${composeFile}`, ...args], {
     env: { ...process.env, DOCKER_HOST: socketUrl },
   });
 
@@ -138,41 +150,67 @@ async function buildOriginal(name: string, dirs: readonly string[]): Promise<str
   return `localhost/${name}`;
 }
 
-const confluentImage = await buildOriginal("confluent", [
-  "/var/lib/zookeeper/data",
-  "/var/lib/zookeeper/log",
-]);
-const wurstmeisterImage = await buildOriginal("wurstmeister", ["/opt/zookeeper-3.4.13/data"]);
+async function checkComposeSwaps(): Promise<void> {
+  const confluentDirs = ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"];
+  const wurstmeisterDirs = ["/opt/zookeeper-3.4.13/data"];
+  const confluentImage = await buildOriginal("confluent", confluentDirs);
+  const wurstmeisterImage = await buildOriginal("wurstmeister", wurstmeisterDirs);
+  for (const [title, original, environment, volumes, addedVolumes] of [
+    ["Confluent without volumes", confluentImage, confluent, [], confluentDirs],
+    [
+      "Confluent with a data volume",
+      confluentImage,
+      confluent,
+      [`named:${confluentDirs[0]}`],
+      [confluentDirs[1]],
+    ],
+    [
+      "Confluent with a parent volume",
+      confluentImage,
+      confluent,
+      ["named:/var/lib/zookeeper"],
+      confluentDirs,
+    ],
+    ["wurstmeister without volumes", wurstmeisterImage, {}, [], wurstmeisterDirs],
+  ] as const)
+    await checkSwap(`${title}: a swap in Compose keeps the anonymous volumes that it lists`, async () => {
+      const service = { environment, volumes };
+      const edited = { environment, volumes: [...volumes, ...addedVolumes] };
+      try {
+        await write(await composeUp(original, service), "/before");
+        await write(await composeUp(imageName, edited), "/before/after");
+        await expectZnode(await composeUp(original, service), "/before/after");
+      } finally {
+        await runCompose("down", "--volumes");
+      }
+    });
 
-for (const [title, original, service] of [
-  ["Confluent without volumes", confluentImage, { environment: confluent }],
-  [
-    "Confluent with a data volume",
-    confluentImage,
-    { environment: confluent, volumes: ["named:/var/lib/zookeeper/data"] },
-  ],
-  [
-    "Confluent with a parent volume",
-    confluentImage,
-    { environment: confluent, volumes: ["named:/var/lib/zookeeper"] },
-  ],
-  ["wurstmeister without volumes", wurstmeisterImage, {}],
-] as const)
-  await checkSwap(`${title}: a swap and a rollback in Compose keep the anonymous volumes`, async () => {
-    try {
-      await write(await composeUp(original, service), "/before");
-      await write(await composeUp(imageName, service), "/before/after");
-      await expectZnode(await composeUp(original, service), "/before/after");
-    } finally {
-      await runCompose("down", "--volumes");
-    }
-  });
+  await checkSwap(
+    "Confluent with the listed volumes: a rollback finds the data of a first start",
+    async () => {
+      const service = { environment: confluent, volumes: confluentDirs };
+      await write(await composeUp(imageName, service), "/first");
+      await expectZnode(await composeUp(confluentImage, service), "/first");
+    },
+  );
+}
 
-await checkSwap("Confluent without volumes: a rollback finds the data of a first start", async () => {
-  await write(await composeUp(imageName, { environment: confluent, user: "1000" }), "/first");
-  await expectZnode(await composeUp(confluentImage, { environment: confluent }), "/first");
-});
+if (existsSync(composeMarker)) await checkComposeSwaps();
 podmanService.kill();
+
+await checkSwap("official: serves existing data below a volume at /var/lib/zookeeper", async () => {
+  const dir = join(tempDir, "parent");
+  for (const name of ["data", "log"]) mkdirSync(join(dir, name), { recursive: true });
+  await write(await up("zoo1", { volumes: [`${dir}/data:/data`, `${dir}/log:/datalog`] }), "/retained");
+  const environment = { ZOO_DATA_DIR: "/var/lib/zookeeper/data", ZOO_DATA_LOG_DIR: "/var/lib/zookeeper/log" };
+  await expectZnode(await up("zoo1", { environment, volumes: [`${dir}:/var/lib/zookeeper`] }), "/retained");
+});
+
+await checkSwap("Confluent: a first start without a volume warns once about anonymous volumes", async () => {
+  await write(await up("zoo1", { environment: confluent }), "/written");
+  const log = await run(["sh", "-c", "podman logs zoo1 2>&1"]);
+  assert.equal(log.match(/^warning: .*volumes: \[\/var\/lib\/zookeeper\/data, /gm)?.length, 1, log);
+});
 
 await checkSwap("Confluent: members whose command computes the ID form one ensemble", async () => {
   const environment = {
@@ -397,7 +435,7 @@ await checkSwap("wurstmeister: a read-only myid applies with and without a data 
   const myidVolume = `${file}:/opt/zookeeper-3.4.13/data/myid:ro`;
   await write(await up("zoo1", { volumes: [myidVolume, "w2:/opt/zookeeper-3.4.13/data"] }), "/written");
   await write(await up("zoo1", { volumes: [myidVolume] }), "/written");
-  await expectHealthy("ls /opt/zookeeper-3.4.13/data/version-2/log.*");
+  await expectHealthy("grep -x 7 /data/myid", "ls /datalog/version-2/log.*");
 });
 
 finishAndExit(tempDir);

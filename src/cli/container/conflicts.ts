@@ -2,9 +2,9 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigFile } from "./configFile.ts";
-import { hasData, hasEpoch, hasLogs, listImageDirs, type DataLocation } from "./dataLocation.ts";
+import { hasData, hasEpoch, hasLogs, type DataLocation } from "./dataLocation.ts";
 import { getMemberIds, hasConfluentMembers, type MemberList } from "./members.ts";
-import { findVolume, isOnUserVolume, type ContainerFiles } from "./mounts.ts";
+import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
 import { unquote, type Variables } from "./variables.ts";
 
@@ -18,35 +18,6 @@ export const joinMarker = "joinEnsemble";
 
 /** The file that shows that the data has been served with another image's variables since the first start. */
 const mixedVariablesMarker = "mixedVariables";
-
-/** Throws if the user supplied the template from which Confluent's image generates its configuration. */
-export function assertNoTemplate({ root }: ContainerFiles): void {
-  const path = join(root, "etc/confluent/docker/zookeeper.properties.template");
-  if (existsSync(path))
-    throw new ZabraError(
-      `${path} is mounted or edited, but this image cannot apply templates`,
-      "list the settings that you added in ZOO_CFG_EXTRA, and remove the mount or the command that edits the file",
-    );
-}
-
-/**
- * Throws if one of this image's anonymous volumes covers a configured directory in the user's volume. The
- * previous image had no volume there, so the covered directory can contain data.
- */
-export function assertNotHidden(files: ContainerFiles, { image, dataDir, dataLogDir }: DataLocation): void {
-  for (const dir of [dataDir, dataLogDir]) {
-    const volume = findVolume(files, dir);
-    if (volume === undefined || isOnUserVolume(files, dir) || existsSync(join(dir, "version-2"))) continue;
-    const parent = findVolume({ ...files, anonymousVolumes: [] }, dir);
-    const isForeign = listImageDirs(files).some((known) => known.dir === volume && known.image !== image);
-    if (parent !== undefined && isForeign)
-      throw new ZabraError(
-        `this image's anonymous volume at ${volume} hides that directory of your volume at ${parent}`,
-        `your data is unchanged. Mount your volume at /zookeeper instead, and replace ${parent} with ` +
-          "/zookeeper in ZOO_DATA_DIR, ZOO_DATA_LOG_DIR or zoo.cfg",
-      );
-  }
-}
 
 /** Throws if /conf/zoo.cfg would abandon the data or the volume of an image that does not read that file. */
 export function assertConfigFileApplies(

@@ -1,8 +1,8 @@
-import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { findVolume, isOnUserVolume, isWithin, type ContainerFiles } from "./mounts.ts";
+import { isOnUserVolume, isOnVolume, isWithin, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
 
 export interface DataLocation {
@@ -33,20 +33,11 @@ const imagePaths: readonly ImagePaths[] = [
   { image: "wurstmeister", baseDir: "tmp/zookeeper", dataDir: "tmp/zookeeper" },
 ];
 
-function listDir(dir: string): string[] {
+export function listDir(dir: string): string[] {
   try {
     return readdirSync(dir);
   } catch {
     return [];
-  }
-}
-
-export function isWritable(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK);
-    return true;
-  } catch {
-    return false;
   }
 }
 
@@ -68,16 +59,7 @@ function listImagePaths(files: ContainerFiles): ImagePaths[] {
   ];
 }
 
-/** Returns the default data and log directories of the other images. */
-export function listImageDirs(files: ContainerFiles): { image: ImageName; dir: string }[] {
-  return listImagePaths(files).flatMap(({ image, dataDir, dataLogDir = dataDir }) =>
-    [dataDir, dataLogDir].map((dir) => ({ image, dir: join(files.root, dir) })),
-  );
-}
-
-const isOnVolume = (files: ContainerFiles, dir: string): boolean => findVolume(files, dir) !== undefined;
-
-/** Returns true if the user mounted anything in a versioned directory of wurstmeister's image. */
+/** Returns true if anything is mounted in a versioned installation directory of wurstmeister's image. */
 export function hasWurstmeisterMount({ root, mountPoints }: ContainerFiles): boolean {
   return mountPoints.some((path) => path.startsWith(join(root, "opt/zookeeper-3.4.")));
 }
@@ -119,74 +101,39 @@ export function hasOnlyCompleteLogs({ dataDir, dataLogDir }: DataLocation): bool
 
 /**
  * Returns the locations of other images that are mounted, or that contain data and belong to one of `images`.
+ * The locations of `images` come first.
  *
  * @param official The location from ZOO_DATA_DIR and ZOO_DATA_LOG_DIR.
  */
 export function findOtherLocations(
-  allFiles: ContainerFiles,
+  files: ContainerFiles,
   images: readonly ImageName[],
   official: DataLocation,
 ): DataLocation[] {
-  return listImagePaths(allFiles).flatMap((paths): DataLocation[] => {
+  const locations = listImagePaths(files).flatMap((paths): DataLocation[] => {
     const { image } = paths;
-    const baseDir = join(allFiles.root, paths.baseDir);
-    const files = {
-      ...allFiles,
-      mountPoints: allFiles.mountPoints.filter((path) => isWithin(path, baseDir)),
-    };
-    const dirs = [paths.dataDir, paths.dataLogDir ?? paths.dataDir].map((dir) => join(files.root, dir));
-    const usedDirs = dirs.filter((dir) =>
-      isOnVolume(files, dir)
-        ? isOnUserVolume(files, dir) || existsSync(join(dir, "version-2"))
-        : images.includes(image) && hasData(dir),
-    );
+    const mountPoints = files.mountPoints.filter((path) => isWithin(path, join(files.root, paths.baseDir)));
+    const usedDirs = [paths.dataDir, paths.dataLogDir ?? paths.dataDir]
+      .map((dir) => join(files.root, dir))
+      .filter(
+        (dir) => isOnUserVolume({ ...files, mountPoints }, dir) || (images.includes(image) && hasData(dir)),
+      );
+    if (usedDirs.length === 0) return [];
     // An empty log volume alone does not show that the container was written for this image.
-    const isUsed = usedDirs[0] === dirs[0] || images.includes(image) || usedDirs.some(hasData);
-    // If only one of two directories is in use, it stores both the snapshots and the logs.
-    const selectedDirs = usedDirs.length > 0 ? usedDirs : dirs.filter((dir) => isOnVolume(files, dir));
-    const locations: DataLocation[] = [];
-    if (selectedDirs.length > 0 && (isUsed || usedDirs.length === 0)) {
-      const [dataDir, imageLogDir = dataDir] = selectedDirs;
-      // Bitnami also reads ZOO_DATA_LOG_DIR, which Zabra's image always sets.
-      const usesLogVariable =
-        image === "Bitnami" &&
-        (official.dataLogDir !== join(files.root, "datalog") || hasLogs(official.dataLogDir));
-      const logDir = usesLogVariable ? official.dataLogDir : imageLogDir;
-      const hasLogsInDataDir = hasLogs(dataDir) && (usesLogVariable || !hasLogs(logDir));
-      locations.push({ image, dataDir, dataLogDir: hasLogsInDataDir ? dataDir : logDir });
-    }
-    // An anonymous volume covers the usual directory in the user's volume, so use a directory next to it.
-    const nextDir = join(baseDir, "zabra-data");
-    const isCovered = files.mountPoints.includes(baseDir) && files.anonymousVolumes.includes(dirs[0]);
-    if (hasData(nextDir) || (isCovered && isWritable(baseDir)))
-      locations.push({ image, dataDir: nextDir, dataLogDir: nextDir });
-    return locations;
+    const hasOnlyLogDir = usedDirs[0] !== join(files.root, paths.dataDir);
+    if (hasOnlyLogDir && !images.includes(image) && !hasData(usedDirs[0])) return [];
+    // If only one of two directories is a volume, it stores both the snapshots and the logs.
+    const [dataDir, imageLogDir = dataDir] = usedDirs;
+    // Bitnami also reads ZOO_DATA_LOG_DIR, which Zabra's image always sets.
+    const usesLogVariable =
+      image === "Bitnami" &&
+      (official.dataLogDir !== join(files.root, "datalog") || hasLogs(official.dataLogDir));
+    const logDir = usesLogVariable ? official.dataLogDir : imageLogDir;
+    const hasLogsInDataDir = hasLogs(dataDir) && (usesLogVariable || !hasLogs(logDir));
+    return [{ image, dataDir, dataLogDir: hasLogsInDataDir ? dataDir : logDir }];
   });
-}
-
-/**
- * Sorts the candidates for a first start. The user's volumes and an explicit ZOO_DATA_DIR come first. Within
- * each group, the directories of `preferredImages` come first, so that a rollback finds the data.
- */
-export function sortLocations(
-  files: ContainerFiles,
-  candidates: readonly DataLocation[],
-  preferredImages: readonly ImageName[],
-): DataLocation[] {
-  const order: readonly ImageName[] = [
-    ...preferredImages,
-    "official",
-    "Confluent",
-    "Bitnami",
-    "wurstmeister",
-  ];
-  const isChosenByUser = ({ image, dataDir }: DataLocation): boolean =>
-    isOnUserVolume(files, dataDir) || (image === "official" && dataDir !== join(files.root, "data"));
-  return candidates.toSorted(
-    (a, b) =>
-      Number(isChosenByUser(b)) - Number(isChosenByUser(a)) ||
-      order.indexOf(a.image) - order.indexOf(b.image),
-  );
+  const getRank = ({ image }: DataLocation): number => Number(!images.includes(image));
+  return locations.toSorted((a, b) => getRank(a) - getRank(b));
 }
 
 function formatLastWrite(locations: readonly DataLocation[]): string {
@@ -208,23 +155,16 @@ function formatLastWrite(locations: readonly DataLocation[]): string {
  * Returns the candidate that contains data, or the first candidate if all are empty. Throws if several
  * contain data.
  */
-export function selectLocation(
-  files: ContainerFiles,
-  candidates: readonly DataLocation[],
-  warnings: string[],
-): DataLocation {
+export function selectLocation(candidates: readonly DataLocation[], warnings: string[]): DataLocation {
   // The variables or a zoo.cfg can use another image's data directory for the logs.
   const isLogDir = (dir: string): boolean =>
     candidates.some(({ dataDir, dataLogDir }) => dataDir !== dir && dataLogDir === dir && hasData(dataDir));
-  // ZooKeeper 3.4 has only logs until it takes its first snapshot.
-  const getUsedDir = ({ dataDir, dataLogDir }: DataLocation): string =>
-    resolve(hasData(dataDir) ? dataDir : dataLogDir);
-  const withData = candidates.filter((each) => hasData(getUsedDir(each)) && !isLogDir(getUsedDir(each)));
-  const dirsWithData = [...new Set(withData.map(getUsedDir))];
+  const withData = candidates.filter(({ dataDir }) => hasData(dataDir) && !isLogDir(dataDir));
+  const dirsWithData = [...new Set(withData.map(({ dataDir }) => resolve(dataDir)))];
   if (dirsWithData.length > 1) {
     const lastWrites = dirsWithData.map(
       (dir) =>
-        `${dir} was last written at ${formatLastWrite(withData.filter((each) => getUsedDir(each) === dir))}`,
+        `${dir} was last written at ${formatLastWrite(withData.filter(({ dataDir }) => resolve(dataDir) === dir))}`,
     );
     throw new ZabraError(
       `found ZooKeeper data in ${dirsWithData.join(" and in ")}, and cannot tell which data to serve`,
@@ -236,14 +176,8 @@ export function selectLocation(
   // Candidates can share a data directory and differ in the log directory.
   const finalists = withData.length > 0 ? withData : candidates;
   const location = finalists.find(({ dataLogDir }) => hasLogs(dataLogDir)) ?? finalists[0];
-  const usedDirs = [location.dataDir, location.dataLogDir].map((dir) => resolve(dir));
-  for (const { dataDir } of candidates)
-    if (isOnUserVolume(files, dataDir) && !hasData(dataDir) && !usedDirs.includes(resolve(dataDir)))
+  for (const { image, dataDir } of candidates)
+    if (image !== "official" && !hasData(dataDir) && resolve(dataDir) !== resolve(location.dataDir))
       warnings.push(`${dataDir} is empty and remains unused, because the server uses ${location.dataDir}`);
-  if (location.image === "Confluent" && hasSnapshots(location.dataDir) && !hasLogs(location.dataLogDir))
-    warnings.push(
-      `${location.dataDir} contains snapshots but no transaction logs. If a removed container stored the logs ` +
-        "in an anonymous volume, its writes after the last snapshot are missing",
-    );
   return location;
 }

@@ -6,9 +6,12 @@ export interface ContainerFiles {
   readonly root: string;
   /** The paths at which the user mounted something. */
   readonly mountPoints: readonly string[];
-  /** The paths of the anonymous volumes, which the runtime creates for the image's VOLUME instruction. */
+  /** The paths of the anonymous volumes that the runtime created for the image's VOLUME instruction. */
   readonly anonymousVolumes: readonly string[];
 }
+
+/** The VOLUME instruction of deploy/Dockerfile. Only the user can request a volume at any other path. */
+const imageVolumes = new Set(["/data", "/datalog", "/logs"]);
 
 /**
  * Matches the source of an anonymous volume, whose name is a random ID: `volumes/<ID>/_data` in Docker and
@@ -26,23 +29,19 @@ export function parseMountInfo(text: string): ContainerFiles {
   );
   const listPaths = (isAnonymous: boolean): string[] =>
     [...sourceByPath].flatMap(([path, source]) =>
-      anonymousSource.test(source) === isAnonymous ? [path] : [],
+      (imageVolumes.has(path) && anonymousSource.test(source)) === isAnonymous ? [path] : [],
     );
   return { root: "/", mountPoints: listPaths(false), anonymousVolumes: listPaths(true) };
 }
 
 export const isWithin = (path: string, dir: string): boolean => `${path}/`.startsWith(`${dir}/`);
 
-/** Returns the mount point of the volume that stores the data in `dir`. A mounted myid is no volume. */
-export function findVolume(files: ContainerFiles, dir: string): string | undefined {
-  return [...files.mountPoints, ...files.anonymousVolumes]
-    .filter((path) => path !== files.root && isWithin(join(dir, "version-2"), path))
-    .toSorted((a, b) => a.length - b.length)
-    .at(-1);
+/** Returns true if the data in `dir` is on a volume that the user mounted. A mounted myid is no volume. */
+export function isOnUserVolume({ root, mountPoints }: ContainerFiles, dir: string): boolean {
+  return mountPoints.some((path) => path !== root && isWithin(join(dir, "version-2"), path));
 }
 
-/** Returns true if the data in `dir` is on a volume that the user mounted. */
-export function isOnUserVolume(files: ContainerFiles, dir: string): boolean {
-  const volume = findVolume(files, dir);
-  return volume !== undefined && files.mountPoints.includes(volume);
+/** Returns true if the data in `dir` outlives the container. */
+export function isOnVolume(files: ContainerFiles, dir: string): boolean {
+  return isOnUserVolume({ ...files, mountPoints: [...files.mountPoints, ...files.anonymousVolumes] }, dir);
 }

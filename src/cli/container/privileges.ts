@@ -4,7 +4,6 @@ import { createFileError } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readOptionalFile } from "./configFile.ts";
-import { isWritable } from "./dataLocation.ts";
 import type { StartPlan } from "./startPlan.ts";
 
 /** The bit numbers from linux/capability.h. */
@@ -51,6 +50,15 @@ function changeOwner(path: string, user: StartPlan["user"]): void {
   } catch (error) {
     // A file such as myid can be a read-only mount.
     if (stats.isDirectory() || getErrorCode(error) !== "EROFS") throw error;
+  }
+}
+
+function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
   }
 }
 

@@ -14,14 +14,8 @@ import {
   type ConfigFile,
   type SuppliedFile,
 } from "./configFile.ts";
-import {
-  assertConfigFileApplies,
-  assertListApplies,
-  assertNoTemplate,
-  assertNotHidden,
-  discardForeignPorts,
-  joinMarker,
-} from "./conflicts.ts";
+import { assertConfigFileApplies, assertListApplies, discardForeignPorts, joinMarker } from "./conflicts.ts";
+import { assertNoTemplate, checkConfluentLogs, warnAboutAnonymousVolumes } from "./confluentChecks.ts";
 import { assertJaasFileExists, findJaasFiles, listCredentialFiles } from "./credentialFiles.ts";
 import {
   findImageOfDataDir,
@@ -33,7 +27,6 @@ import {
   hasWurstmeisterMount,
   restrictToVolumes,
   selectLocation,
-  sortLocations,
   type DataLocation,
 } from "./dataLocation.ts";
 import {
@@ -123,6 +116,7 @@ export function planStart(
   const { id, files: idFiles } = planServerId(container, translation);
   if (isTranslated && list !== null && images.includes("Confluent"))
     assertListApplies(containerFiles, variables, list, location);
+  if (configFile?.image !== "official") markers.push(...checkConfluentLogs(location, variables));
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
   const logDir = variables.get("ZOO_LOG_DIR") ?? join(containerFiles.root, "logs");
   const flags = buildImageFlags(variables, isWurstmeister ? "127.0.0.1" : "0.0.0.0");
@@ -191,21 +185,19 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
   };
   const others = addressTemplate === undefined ? findOtherLocations(files, images, official) : [];
   const configured = configFile === null ? null : getConfiguredLocation(configFile);
-  for (const each of configFile?.image === "official" ? [configured] : [configured, official])
-    if (each !== null) assertNotHidden(files, each);
   let location = official;
   if (configFile?.image !== "official") {
+    // An explicit ZOO_DATA_DIR takes precedence over empty volumes.
+    const isExplicit = official.dataDir !== join(files.root, "data") && images.length === 0;
+    const candidates = isExplicit ? [official, ...others] : [...others, official];
     const usable = configured === null ? null : restrictToVolumes(files, configured);
-    const candidates = sortLocations(
-      files,
-      [...(usable === null ? [] : [usable]), ...others, official],
-      listLikelyImages(files, images, list, configFile),
-    );
-    location = selectLocation(files, candidates, variables.warnings);
+    location = selectLocation(usable === null ? candidates : [usable, ...candidates], variables.warnings);
     if (configured !== null && usable === null && configured.dataDir !== location.dataDir)
       variables.warnings.push(
         `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume`,
       );
+    if (!hasData(location.dataDir) && !hasLogs(location.dataLogDir))
+      warnAboutAnonymousVolumes(files, location, images.includes("Confluent"), variables.warnings);
   } else if (configured !== null) {
     assertConfigFileApplies(files, configFile, configured, others, images);
     const image = findImageOfDataDir(files, configured.dataDir);
@@ -234,18 +226,6 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
     isWurstmeister,
     addressTemplate,
   };
-}
-
-/** Returns the images for which the service was probably written, apart from its data volumes. */
-function listLikelyImages(
-  files: ContainerFiles,
-  images: readonly ImageName[],
-  list: MemberList | null,
-  configFile: ConfigFile | null,
-): readonly ImageName[] {
-  if (configFile !== null) return [configFile.image];
-  if (list !== null && getMemberIds(list.lines).length > 1) return [list.image];
-  return images.length === 0 && hasWurstmeisterMount(files) ? ["wurstmeister"] : images;
 }
 
 function findSuppliedId(

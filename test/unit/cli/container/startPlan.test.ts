@@ -34,9 +34,19 @@ const officialList = "server.1=a:1:2 server.2=b:1:2 server.3=c:1:2";
 const confluentDirs = ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"];
 const dockerfile = readFileSync(new URL("../../../../deploy/Dockerfile", import.meta.url), "utf8");
 const imageVolumes = /^VOLUME \[[^\]]+/m.exec(dockerfile)?.[0].match(/\/[^"]+/g) ?? [];
+const remedy = "volumes: [/var/lib/zookeeper/data, /var/lib/zookeeper/log]";
 
 describe("the container's mount table", () => {
   const id = "0123456789abcdef".repeat(4);
+
+  it("treats an anonymous volume as the user's unless the image declares its path", () => {
+    const lines = [...imageVolumes, ...confluentDirs].map(
+      (dir) => `30 20 8:1 /volumes/${id}/_data ${dir} rw`,
+    );
+    const files = parseMountInfo(lines.join("\n"));
+    expect([files.anonymousVolumes, files.mountPoints]).to.deep.equal([imageVolumes, confluentDirs]);
+  });
+
   for (const [source, isAnonymous] of [
     [`/var/lib/docker/volumes/${id}/_data`, true],
     [`/var/lib/containers/storage/volumes/${id}/_data`, true],
@@ -56,8 +66,6 @@ describe("the container's mount table", () => {
 
 describe("the container start plan", () => {
   let root = "";
-  /** False for a runtime that ignores the VOLUME instruction, as CRI-O does by default. */
-  let hasImageVolumes = true;
   let mountPoints: string[] = [];
 
   before(function () {
@@ -66,13 +74,12 @@ describe("the container start plan", () => {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), "zabra-container-"));
     mountPoints = [];
-    hasImageVolumes = true;
     for (const dir of imageVolumes) mkdirSync(join(root, dir), { recursive: true });
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
   function getFiles(): ContainerFiles {
-    const volumes = hasImageVolumes ? imageVolumes.map((dir) => join(root, dir)) : [];
+    const volumes = imageVolumes.map((dir) => join(root, dir));
     return { root, mountPoints, anonymousVolumes: volumes.filter((dir) => !mountPoints.includes(dir)) };
   }
 
@@ -163,11 +170,11 @@ describe("the container start plan", () => {
     ],
   ];
   for (const [env, expected] of cleanStarts)
-    it(`starts without warnings with ${JSON.stringify(env)}`, () => {
+    it(`starts without configuration warnings with ${JSON.stringify(env)}`, () => {
       const { plan, warnings, getValue } = start(env);
       for (const [key, value] of Object.entries(expected)) expect(getValue(key), key).to.equal(value);
       expect([
-        ...plan.warnings,
+        ...plan.warnings.filter((text) => !text.includes(remedy)),
         ...warnings.filter((text) => !/quotes|Set up a firewall/.test(text)),
       ]).to.deep.equal([]);
     });
@@ -269,8 +276,7 @@ describe("the container start plan", () => {
       "/var/lib/zookeeper/data",
       "/var/lib/zookeeper/log",
     ],
-    [["/var/lib/zookeeper"], "/var/lib/zookeeper/zabra-data", "/var/lib/zookeeper/zabra-data"],
-    [["/opt/zookeeper-3.4.13"], "/opt/zookeeper-3.4.13/zabra-data", "/opt/zookeeper-3.4.13/zabra-data"],
+    [["/var/lib/zookeeper"], "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"],
     [["/var/lib/zookeeper/data"], "/var/lib/zookeeper/data", "/var/lib/zookeeper/data"],
     [["/bitnami"], "/bitnami/zookeeper/data", "/bitnami/zookeeper/data"],
     [["/bitnami/zookeeper"], "/bitnami/zookeeper/data", "/bitnami/zookeeper/data"],
@@ -285,54 +291,30 @@ describe("the container start plan", () => {
       expect(getDirs(start({}))).to.deep.equal([dataDir, logDir]);
     });
 
-  for (const [env, dataDir, logDir] of [
-    [confluent, ...confluentDirs],
-    [{}, "/opt/zookeeper-3.4.13/data", "/opt/zookeeper-3.4.13/data"],
-    [{}, "/opt/zookeeper-3.4.6/data", "/opt/zookeeper-3.4.6/data"],
-  ] as [Env, string, string][])
-    it(`prefers the data in the anonymous volume ${dataDir} to an empty volume`, () => {
-      mount("/data", "/var/lib/zookeeper");
-      writeData(dataDir, logDir);
-      const started = start(env);
-      expect(getDirs(started)).to.deep.equal([dataDir, logDir]);
-      expect(started.plan.warnings).to.contain(
-        `${root}/data is empty and remains unused, because the server uses ${root}${dataDir}`,
-      );
-    });
-
-  for (const mounts of [[], [confluentDirs[0]], [confluentDirs[1]]])
-    it(`replays the logs of Confluent's ZooKeeper 3.4 with the volumes [${mounts.join()}]`, () => {
-      mount(...mounts);
-      mkdirSync(join(root, confluentDirs[0], "version-2"));
-      write(`${confluentDirs[1]}/version-2/log.1`);
-      const started = start(confluent);
-      expect(getDirs(started)).to.deep.equal(confluentDirs);
-      expect(started.config.disk.snapshotTrustEmpty).to.equal(true);
-      writeData("/data", "/datalog");
-      expect(() => start(confluent)).to.throw(/found ZooKeeper data in/);
-    });
-
-  it("starts in Confluent's anonymous volumes only if the user mounted no data volume", () => {
-    expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
-    mount("/data");
-    expect(getDirs(start(confluent))).to.deep.equal(["/data", "/datalog"]);
+  it("replays the logs of Confluent's ZooKeeper 3.4", () => {
+    mount(...confluentDirs);
+    mkdirSync(join(root, confluentDirs[0], "version-2"));
+    write(`${confluentDirs[1]}/version-2/log.1`);
+    const started = start(confluent);
+    expect(getDirs(started)).to.deep.equal(confluentDirs);
+    expect(started.config.disk.snapshotTrustEmpty).to.equal(true);
   });
 
-  it("uses Confluent's directories in a parent volume if the runtime creates no anonymous volumes", () => {
-    hasImageVolumes = false;
-    mount("/var/lib/zookeeper");
-    expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
+  it("warns once about a first start with Confluent's variables and no volume", () => {
+    const { warnings } = start(confluent).plan;
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.contain(remedy);
+    writeData("/data", "/datalog");
+    expect(start(confluent).plan.warnings).to.deep.equal([]);
   });
 
-  it("rejects a configured directory that an anonymous volume hides in the user's volume", () => {
+  it("serves configured directories below a volume at /var/lib/zookeeper", () => {
     mount("/var/lib/zookeeper");
-    const pattern = /anonymous volume at \S+ hides that directory of your volume/;
-    expect(() => start({ ZOO_DATA_DIR: root + confluentDirs[0] })).to.throw(pattern);
-    expect(() => start({ ZOO_DATA_LOG_DIR: root + confluentDirs[1] })).to.throw(pattern);
-    write("/conf/zoo.cfg", `dataDir=${root}${confluentDirs[0]}\nclientPort=2181\n`);
-    expect(() => start({})).to.throw(pattern);
-    write("/conf/zoo.cfg", `dataDir=${root}/var/lib/zookeeper\nclientPort=2181\n`);
-    expect(start({}).getValue("dataDir")).to.equal("/var/lib/zookeeper");
+    writeData(confluentDirs[0], confluentDirs[1]);
+    const [dataDir, logDir] = confluentDirs.map((dir) => root + dir);
+    expect(getDirs(start({ ZOO_DATA_DIR: dataDir, ZOO_DATA_LOG_DIR: logDir }))).to.deep.equal(confluentDirs);
+    write("/conf/zoo.cfg", `dataDir=${dataDir}\ndataLogDir=${logDir}\nclientPort=2181\n`);
+    expect(getDirs(start({}))).to.deep.equal(confluentDirs);
   });
 
   for (const [env, dataDir] of [
@@ -408,7 +390,7 @@ describe("the container start plan", () => {
     ["/data", "/var/lib/zookeeper/data"],
   ])
     it(`keeps the directories ${dataDir} and ${logDir} that an earlier release was configured with`, () => {
-      mount("/var/lib/zookeeper/data");
+      mount("/var/lib/zookeeper");
       writeData(dataDir, logDir);
       const env = { ...confluent, ZOO_DATA_DIR: root + dataDir, ZOO_DATA_LOG_DIR: root + logDir };
       expect(getDirs(start(env))).to.deep.equal([dataDir, logDir]);
@@ -431,10 +413,31 @@ describe("the container start plan", () => {
     expect(getDirs(start({ ...confluent, ZOOKEEPER_SERVER_ID: "2" }))).to.deep.equal(["/data", "/datalog"]);
   });
 
-  it("warns about Confluent's snapshots without their logs", () => {
+  for (const names of [["snapshot.0"], []])
+    it(`rejects Confluent's version-2 with [${names.join()}] and no logs until the user accepts the loss`, () => {
+      mount(confluentDirs[0]);
+      mkdirSync(join(root, confluentDirs[0], "version-2"));
+      for (const name of names) write(`${confluentDirs[0]}/version-2/${name}`);
+      expect(() => start(confluent)).to.throw(remedy);
+      expect(() => start(confluent)).to.throw(
+        /no transaction logs.*docker volume ls .*ZABRA_ACCEPT_MISSING_LOGS=true/s,
+      );
+      start({ ...confluent, ZABRA_ACCEPT_MISSING_LOGS: "true" });
+      expect(start(confluent).plan.warnings).to.deep.equal([]);
+    });
+
+  it("restarts on its own snapshot without logs in Confluent's data directory", () => {
     mount("/var/lib/zookeeper/data");
+    start(confluent);
     write("/var/lib/zookeeper/data/version-2/snapshot.0");
-    expect(start(confluent).plan.warnings.join()).to.match(/snapshots but no transaction logs/);
+    expect(start(confluent).plan.warnings).to.deep.equal([]);
+  });
+
+  it("warns about a volume with only the mount points of Confluent's anonymous volumes", () => {
+    mount("/var/lib/zookeeper");
+    for (const name of ["data", "log"]) mkdirSync(join(root, "var/lib/zookeeper", name));
+    expect(start(confluent).plan.warnings.join()).to.match(/old data is in the anonymous volumes/);
+    expect(start(confluent).plan.warnings).to.deep.equal([]);
   });
 
   it("rejects Confluent's configuration template", () => {
@@ -488,7 +491,6 @@ describe("the container start plan", () => {
 
   for (const dir of [wurstmeister, "/opt/bitnami/zookeeper"]) {
     it(`uses /data and the mounted myid if the dataDir of ${dir} is not on a volume`, () => {
-      hasImageVolumes = false;
       mountFile(`${dir}/conf/zoo.cfg`, `dataDir=data\n${ensembleFile}`);
       mountFile(`${dir}/data/myid`, "3\n");
       const started = start({});
@@ -521,6 +523,14 @@ describe("the container start plan", () => {
         expect(plan.credentialFiles).to.contain(jaasFile);
       }
     });
+
+  it("rejects Confluent's snapshots if a parent volume has only an unused log directory", () => {
+    mount("/var/lib/zookeeper", "/var/lib/zookeeper/data");
+    write("/var/lib/zookeeper/data/version-2/snapshot.0");
+    expect(() => start(confluent)).to.throw(/no transaction logs/);
+    mkdirSync(join(root, "var/lib/zookeeper/log/version-2"), { recursive: true });
+    expect(getDirs(start(confluent))[1]).to.equal("/var/lib/zookeeper/log");
+  });
 
   it("uses a log volume alone only with Confluent's variables", () => {
     mount("/var/lib/zookeeper/log");

@@ -1,0 +1,72 @@
+import { existsSync } from "node:fs";
+import { basename, join } from "node:path";
+import { ZabraError } from "../../util/zabraError.ts";
+import { hasLogs, hasSnapshots, listDir, type DataLocation } from "./dataLocation.ts";
+import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
+import type { Variables } from "./variables.ts";
+
+const reattachHint =
+  "Compose reattaches the anonymous volumes of Confluent's image only if the edit that changes `image:` also " +
+  "adds `volumes: [/var/lib/zookeeper/data, /var/lib/zookeeper/log]`, apart from paths that you already " +
+  "mount. If the old container is already replaced, find its volumes with " +
+  "`docker volume ls --filter dangling=true`, and mount them at those paths";
+
+/** Throws if the user supplied the template from which Confluent's image generates its configuration. */
+export function assertNoTemplate({ root }: ContainerFiles): void {
+  const path = join(root, "etc/confluent/docker/zookeeper.properties.template");
+  if (existsSync(path))
+    throw new ZabraError(
+      `${path} is mounted or edited, but this image cannot apply templates`,
+      "list the settings that you added in ZOO_CFG_EXTRA, and remove the mount or the command that edits the file",
+    );
+}
+
+/**
+ * Throws if Confluent's logs stayed behind in an anonymous volume. Returns the marker files to create. A
+ * server that had no clients also leaves a snapshot without logs, so only version-2 in a separate log
+ * directory, or else the marker, shows that the logs were never stored anywhere else.
+ */
+export function checkConfluentLogs(
+  { image, dataDir, dataLogDir }: DataLocation,
+  variables: Variables,
+): string[] {
+  // Confluent's image does not read ZOO_DATA_DIR, so that variable was set for Zabra.
+  if (image !== "Confluent" || variables.peek("ZOO_DATA_DIR") === dataDir) return [];
+  const hasLogDir = dataDir !== dataLogDir;
+  if (hasLogDir && existsSync(join(dataLogDir, "version-2"))) return [];
+  const marker = join(dataDir, "logsInDataDir");
+  if (existsSync(marker)) return [];
+  // ZooKeeper 3.4 leaves version-2 in the data directory empty until it takes its first snapshot.
+  const wasUsed =
+    hasSnapshots(dataDir) || (basename(dataDir) === "data" && existsSync(join(dataDir, "version-2")));
+  if (wasUsed && !hasLogs(dataDir) && variables.getFlag("ZABRA_ACCEPT_MISSING_LOGS") !== true)
+    throw new ZabraError(
+      `${dataDir}/version-2 exists but has no transaction logs, so all writes that are in no snapshot would be lost`,
+      `${reattachHint}. To start without those writes, set ZABRA_ACCEPT_MISSING_LOGS=true`,
+    );
+  return hasLogDir ? [] : [marker];
+}
+
+/** Warns on a first start if Confluent's image can have left the data in anonymous volumes. */
+export function warnAboutAnonymousVolumes(
+  files: ContainerFiles,
+  { dataDir }: DataLocation,
+  hasConfluentVariables: boolean,
+  warnings: string[],
+): void {
+  const { root, mountPoints } = files;
+  const baseDir = join(root, "var/lib/zookeeper");
+  const names = listDir(baseDir).filter((name) => name !== "lost+found");
+  const isEmptyMountPoint = (dir: string): boolean => !mountPoints.includes(dir) && listDir(dir).length === 0;
+  if (
+    mountPoints.includes(baseDir) &&
+    names.toSorted().join() === "data,log" &&
+    names.every((name) => isEmptyMountPoint(join(baseDir, name)))
+  )
+    warnings.push(
+      `${baseDir} contains only the empty directories data and log. If Confluent's image used this volume, ` +
+        `the old data is in the anonymous volumes that it mounted there. ${reattachHint}`,
+    );
+  else if (hasConfluentVariables && !isOnUserVolume(files, dataDir))
+    warnings.push(`starting with an empty tree, because no data volume is mounted. ${reattachHint}`);
+}
