@@ -99,6 +99,19 @@ describe("a simulated member that restarts", () => {
     expect(await rejoin()).to.equal(zxid);
   });
 
+  it("rejects a log in its snapshot directory, and does not advise merging it with the other logs", async () => {
+    const { ensemble, restartAlone } = await setUp();
+    const errors: unknown[] = [];
+    ensemble.onProcessExit = (_sid, error) => errors.push(error);
+    const restart = restartAlone(false, (disk) => {
+      const { name, bytes } = listLogs(disk, dirs).at(-1) ?? expect.fail("no log");
+      disk.putFile(`${dirs.snapshots}/${name}`, bytes);
+    });
+    expect(await restart.catch(String)).to.include("the member did not start");
+    expect(errors[0]).to.include({ code: "MIXED_FOLDERS" });
+    expect(String(errors[0])).to.include("do not combine them");
+  });
+
   it("repairs corrupt data once, and then waits for an hour before it repairs itself again", async () => {
     const { ensemble, write, restartAlone, rejoin, zxid } = await setUp();
     const corrupt = (disk: SimulatedDisk) =>

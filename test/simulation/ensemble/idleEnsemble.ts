@@ -20,6 +20,8 @@ export class IdleEnsemble {
   readonly time = new VirtualTime();
   readonly network: SimulatedNetwork;
   readonly processes = new Map<bigint, SimulatedProcess>();
+  onProcessExit: ProcessDeps["onProcessExit"] = (sid, error) =>
+    expect.fail(`server ${sid} exited: ${String(error)}`);
   readonly #settings: typeof settings;
   readonly #random: SeededRandom;
   readonly #configFilesBySid = new Map<bigint, SimulatedConfigFiles>();
@@ -73,7 +75,7 @@ export class IdleEnsemble {
       },
       trace: () => undefined,
       reportViolation: fail,
-      onProcessExit: (sid, error) => fail(`server ${sid} exited: ${String(error)}`),
+      onProcessExit: (sid, error) => this.onProcessExit(sid, error),
       sendToClient: () => undefined,
       onClientClose: () => undefined,
     };

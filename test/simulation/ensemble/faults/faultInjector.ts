@@ -359,7 +359,10 @@ export class FaultInjector {
       deleteLogs: () => dataFaults.deleteLogs(cluster.pickRandomSid()),
       corruptOne: () => dataFaults.corrupt([cluster.pickRandomSid()]),
       corruptSeveral: () => dataFaults.corrupt(cluster.sids.filter(() => cluster.random.chance(0.7))),
-      diverge: () => dataFaults.injectDivergence(cluster.pickRandomSid()),
+      diverge: () => {
+        if (cluster.random.chance(0.5)) dataFaults.injectDivergence(cluster.pickRandomSid());
+        else interruptWrites(cluster, this.#clients, (sid) => dataFaults.injectDivergence(sid));
+      },
       wipeInBareMajority: () => injectFaultIntoBareMajority(cluster, (sid) => dataFaults.wipe(sid)),
       loseLogsInBareMajority: () =>
         injectFaultIntoBareMajority(cluster, (sid) => dataFaults.loseLogVolume(sid)),

@@ -216,9 +216,13 @@ export function abandonConnections(cluster: Cluster, clients: readonly Simulated
 /**
  * Interrupts a learner while its clients have requests at every stage between forwarding and commit. Either the
  * learner loses its connection, or the leader fails. The learner can also miss the election, after it alone has
- * logged the last proposals.
+ * logged the last proposals. `injectFault` is applied to the learner just before the interruption.
  */
-export function interruptWrites(cluster: Cluster, clients: readonly SimulatedClient[]): void {
+export function interruptWrites(
+  cluster: Cluster,
+  clients: readonly SimulatedClient[],
+  injectFault?: (sid: bigint) => void,
+): void {
   const { random } = cluster;
   const leaderSid = cluster.getLeaderSid();
   const [learnerSid = leaderSid, ...otherSids] = random.shuffle(cluster.getSidsExcept(leaderSid));
@@ -238,6 +242,7 @@ export function interruptWrites(cluster: Cluster, clients: readonly SimulatedCli
       client.repeat("set", 1 + random.nextInt(3));
     }
     cluster.schedule(random.next() * (kind === 0 ? 4 : 10), () => {
+      injectFault?.(learnerSid);
       cluster.getProcess(learnerSid)?.dropConnections();
       if (kind === 0) cluster.schedule(300, () => cluster.slowDiskSids.clear());
       if (kind === 0 && random.chance(0.5)) return;

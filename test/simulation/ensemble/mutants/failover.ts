@@ -106,4 +106,19 @@ export const failoverMutants: Mutants = {
     "next.effects.unread(connection, frames);",
     "",
   ),
+  "general: digests are not checked during a suspension": replace(
+    "zab/peer/peerData.ts",
+    "this.loader.shouldCompareDigests = isExact;",
+    "this.loader.shouldCompareDigests = isExact && this.suspendedClients === null;",
+  ),
+  "general: the audit log records uncommitted writes during a suspension": replace(
+    suspendedClientsFile,
+    "server.recorder.holdAuditLog();",
+    "",
+  ),
+  "general: kept connections are missing from the metric": replace(
+    suspendedClientsFile,
+    'next.metrics.sets.electionConnections.add("kept", 1);',
+    "",
+  ),
 };
