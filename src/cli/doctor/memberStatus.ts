@@ -53,9 +53,9 @@ export async function queryMemberStatus(
   const envi = mayBeZabra ? await send("envi") : "";
   const number = (version ?? /^zookeeper\.version=(.*)$/m.exec(envi)?.[1])?.split(/[-,]/)[0] ?? null;
   const product = envi.includes("java.vendor=Node.js")
-    ? { product: "Zabra", version: "earlier than this release" }
+    ? { product: "Zabra", version: "0.1.0" }
     : !mayBeZabra || envi.includes("java.vendor=")
       ? { product: "ZooKeeper", version: number }
-      : { product: `ZooKeeper${number === null ? "" : ` ${ZOOKEEPER_VERSION}`} or an earlier Zabra` };
+      : { product: `ZooKeeper${number === null ? "" : ` ${ZOOKEEPER_VERSION}`} or Zabra 0.1.0` };
   return { row: { ...unknownRow, role, ...product }, conditions: null };
 }

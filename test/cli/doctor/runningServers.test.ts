@@ -76,8 +76,8 @@ describe("the doctor's member table", () => {
   const cases = [
     ["3.8.4-abc, built on 2024", "", "ZooKeeper", "3.8.4"],
     [FULL_VERSION, "java.vendor=Debian", "ZooKeeper", "3.9.6"],
-    [FULL_VERSION, "java.vendor=Node.js", "Zabra", "earlier than this release"],
-    [FULL_VERSION, "envi is not executed", "ZooKeeper 3.9.6 or an earlier Zabra", null],
+    [FULL_VERSION, "java.vendor=Node.js", "Zabra", "0.1.0"],
+    [FULL_VERSION, "envi is not executed", "ZooKeeper 3.9.6 or Zabra 0.1.0", null],
   ] as const;
   for (const [srvrVersion, envi, product, version] of cases)
     it(`identifies ${product} ${version ?? "without a guess"}`, async () => {
