@@ -70,7 +70,10 @@ describe("zabra.keepConnections", function () {
     });
     const runs = (await Promise.all(writers)).map((run) => run());
     await Promise.all([...runs, failOver(leader, learners).then(() => (isElected = true))]);
-    for (const member of learners) expect(await getOutcomes(member)).to.deep.equal({ kept: 1 });
+    for (const member of learners) {
+      expect(await getOutcomes(member)).to.deep.equal({ kept: 1 });
+      expect(member.logMessages.join("\n")).to.include("suspending client connections (1)");
+    }
   });
 
   it("keeps watches through two elections, and triggers none by itself", async () => {

@@ -151,4 +151,20 @@ describe("silent leader detection", () => {
       await ensemble.advance(3500);
       expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(false);
     });
+
+  for (const pauseMs of [1900, 4000])
+    it(`starts session timeouts when a leader dies after a pause of ${pauseMs} ms`, async () => {
+      const { ensemble, leader, findSuccessor } = await setUp();
+      const [sessionId, timeoutMs] = [77n, 4000];
+      const body = CreateSessionRequest.encode({ timeOut: timeoutMs });
+      leader.core?.leaderWrites?.propose(OpCode.createSession, sessionId, body, null);
+      await ensemble.advance(1000);
+      leader.pausedUntilMs = ensemble.time.nowMs + syncLimitMs;
+      await ensemble.advance(pauseMs);
+      leader.kill(false);
+      await ensemble.advance(timeoutMs - 100);
+      expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(true);
+      await ensemble.advance(2600);
+      expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(false);
+    });
 });

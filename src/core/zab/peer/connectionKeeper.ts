@@ -15,10 +15,12 @@ export class ConnectionKeeper implements ConnectionRetention {
   readonly #data: PeerData;
   readonly #clock: Clock;
   readonly #canLeaderServe: boolean;
+  readonly #report: (message: string) => void;
   /** The moves of the last role that served clients. Null if its leader announced none. */
   #moves: MoveCount | null = null;
 
-  constructor(data: PeerData, clock: Clock, canLeaderServe: boolean) {
+  constructor(data: PeerData, clock: Clock, canLeaderServe: boolean, report: (message: string) => void) {
+    this.#report = report;
     this.#clock = clock;
     this.#data = data;
     this.#canLeaderServe = canLeaderServe;
@@ -40,6 +42,12 @@ export class ConnectionKeeper implements ConnectionRetention {
     const isLearner = server.role.kind === "learner";
     if (isLearner && !isDirty && this.#moves !== null) {
       this.#data.suspendedClients = new SuspendedClients(server, this.#clock, leaderContactMs);
+      const { size } = server.clients.connections;
+      if (size > 0)
+        this.#report(
+          `suspending client connections (${size}) until there is a leader, for at most a third of their ` +
+            "session timeout and 4 s (zabra.keepConnections)",
+        );
       return;
     }
     server.stopped = true;

@@ -51,6 +51,8 @@ export class SilentLeaderDetector {
   #abandonedLeaderSid: bigint | null = null;
   /** Until this time, servers that still wait for a replaced leader may be serving clients. */
   #formerEpochEndMs = -Infinity;
+  /** The members that have closed their election connections since that leader was left. */
+  readonly #stoppedSids = new Set<bigint>();
   /** While the disk has not responded, this server does not agree to an election. */
   #isProbingDisk = false;
 
@@ -120,12 +122,20 @@ export class SilentLeaderDetector {
     }
   }
 
-  /** Withdraws the extension of the sessions that have not resumed, once all members have joined `leader`. */
-  onLearnerServing({ learners, server }: Leader): void {
+  /** A member that stops also closes its client connections, so its clients no longer wait there. */
+  onConnectionLost(sid: bigint): void {
+    if (this.#deps.config.committed.servers.has(sid)) this.#stoppedSids.add(sid);
+  }
+
+  /**
+   * Withdraws the extension of the sessions that have not resumed, once every member has joined `leader` or
+   * has stopped.
+   */
+  withdrawExtensionIfPossible({ learners, server }: Leader): void {
     const { options, config, clock } = this.#deps;
     if (server === null || this.#formerEpochEndMs <= clock.monotonicMs) return;
     for (const sid of config.committed.servers.keys())
-      if (sid !== options.sid && learners.get(sid)?.isServing !== true) return;
+      if (sid !== options.sid && learners.get(sid)?.isServing !== true && !this.#stoppedSids.has(sid)) return;
     this.#formerEpochEndMs = -Infinity;
     for (const sessionId of server.timeouts.keys()) {
       const session = server.sessions.get(sessionId);
@@ -201,5 +211,6 @@ export class SilentLeaderDetector {
   #recordEarlyElection(): void {
     const { syncLimit, tickTimeMs, leaderTimeoutMs } = this.#deps.options;
     this.#formerEpochEndMs = this.#deps.clock.monotonicMs + syncLimit * tickTimeMs - leaderTimeoutMs;
+    this.#stoppedSids.clear();
   }
 }
