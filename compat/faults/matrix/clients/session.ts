@@ -72,6 +72,8 @@ export interface SessionOptions {
   readonly shouldEmulateKazoo?: boolean;
   /** Called when the session itself detects a protocol violation, such as an out-of-order reply. */
   readonly onViolation: (message: string) => void;
+  /** Called instead of `onViolation` if a reply does not belong to the oldest pending request. */
+  readonly onUnexpectedXid?: (sid: number, message: string) => void;
   readonly onWritten: () => void;
 }
 
@@ -290,7 +292,10 @@ export class Session {
   #handleReply({ xid, zxid, err, body }: RawReply): void {
     const pending = this.#pendingRequests.at(0);
     if (pending?.xid !== xid) {
-      this.#options.onViolation(`server ${this.#sid} replied to xid ${xid}, expected ${pending?.xid}`);
+      const { onUnexpectedXid, onViolation } = this.#options;
+      const message = `server ${this.#sid} replied to xid ${xid}, expected ${pending?.xid}`;
+      if (onUnexpectedXid === undefined) onViolation(message);
+      else onUnexpectedXid(this.#sid, message);
       return this.disconnect();
     }
     this.#pendingRequests.shift();

@@ -30,7 +30,12 @@ export class Replies extends Workload {
         ...reconnectOrder.slice(2 * clientIndex),
         ...reconnectOrder.slice(0, 2 * clientIndex),
       ];
-      const session = this.createSession({ endpoints: rotatedEndpoints, shouldEmulateKazoo: true });
+      const session = this.createSession({
+        endpoints: rotatedEndpoints,
+        shouldEmulateKazoo: true,
+        // A reply to a write of the previous connection can also arrive out of order.
+        onUnexpectedXid: (sid, message) => this.reportMemberViolation(sid, "wrong", message),
+      });
       return () => this.#writeAcrossReconnect(session, clientIndex);
     });
   }
