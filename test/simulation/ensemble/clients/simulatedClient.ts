@@ -112,9 +112,18 @@ export class SimulatedClient implements RequestSender, SessionListener {
 
   /** Pipelines an operation `count` times, unless the client cannot write now. */
   repeat(operation: Operation, count: number): void {
+    this.#pipeline(count, this.#operations[operation]);
+  }
+
+  /** Pipelines the next requests of most workloads, unless the client cannot write now. */
+  advanceWorkloads(): void {
+    this.#pipeline(2 * this.#options.workloads.length, () => this.#workloadRunner.sendNext());
+  }
+
+  #pipeline(count: number, send: () => void): void {
     const { session } = this;
     if (session.isPaused || session.isClosing || session.isReadOnly) return;
-    for (let i = 0; i < count && session.state === "connected"; i++) this.#operations[operation]();
+    for (let i = 0; i < count && session.state === "connected"; i++) send();
   }
 
   /**

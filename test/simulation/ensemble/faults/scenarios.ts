@@ -233,6 +233,7 @@ export function interruptWrites(
       // Let the requests of the workloads accumulate at a leader that never reads them.
       const pauseMs = 100 + random.nextInt(400);
       cluster.pause(leaderSid, pauseMs + 1);
+      for (const client of clients) client.advanceWorkloads();
       return cluster.schedule(pauseMs, () => cluster.killAndRestart(leaderSid, 600));
     }
     if (kind === 0) for (const sid of [leaderSid, ...otherSids]) cluster.slowDiskSids.add(sid);
