@@ -27,7 +27,7 @@ case ${0##*/} in
     file=${1:?usage: zookeeper-server-start zookeeper.properties}
     [ -f "$file" ] || [ "$file" != /etc/kafka/zookeeper.properties ] || exec /etc/confluent/docker/run
     [ "$(id -u)" != 0 ] ||
-      echo 'warning: the server runs as root; to keep the data writable for the Confluent image, add user: "1000"' >&2
+      echo 'warning: the server runs as root; to keep the data writable for the Confluent image, give the data directories to user 1000 with chown -R, and add user: "1000"' >&2
     export ZABRA_IMAGE_OPTION_VARIABLES='KAFKA_HEAP_OPTS KAFKA_OPTS'
     exec zabra "$file"
     ;;

@@ -124,11 +124,17 @@ const runCompose = (...args: readonly string[]): Promise<string> =>
   });
 
 /** Runs `docker compose up` for one service, and returns the container's IP address. */
-async function composeUp(image: string, service: Service): Promise<string> {
+async function composeUp(image: string, service: Service, ...options: readonly string[]): Promise<string> {
   const services = { zoo1: { ...service, image, container_name: "zoo1" } };
-  writeFileSync(composeFile, JSON.stringify({ services, volumes: { named: {} } }));
+  // The name of an anonymous volume is a random ID.
+  const externalNames = service.volumes?.flatMap((volume) => /^[0-9a-f]{64}/.exec(volume) ?? []) ?? [];
+  const volumes = {
+    named: {},
+    ...Object.fromEntries(externalNames.map((name) => [name, { external: true }])),
+  };
+  writeFileSync(composeFile, JSON.stringify({ services, volumes }));
   await eventually(() => runCompose("ps"));
-  await runCompose("up", "--detach");
+  await runCompose("up", "--detach", ...options);
   return (
     await podman("inspect", "--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", "zoo1")
   ).trim();
@@ -184,6 +190,26 @@ async function checkComposeSwaps(): Promise<void> {
         await runCompose("down", "--volumes");
       }
     });
+
+  await checkSwap(
+    "Confluent: the manual's recovery serves the volumes that a swap has detached",
+    async () => {
+      try {
+        await write(await composeUp(confluentImage, { environment: confluent }), "/before");
+        const format = "{{range .Mounts}}{{.Name}}:{{.Destination}} {{end}}";
+        const volumes = (await podman("inspect", `--format=${format}`, "zoo1"))
+          .split(" ")
+          .filter((volume) => volume.includes(":/var/lib/zookeeper/"));
+        await write(await composeUp(imageName, { environment: confluent }), "/between");
+        await expectZnode(
+          await composeUp(imageName, { environment: confluent, volumes }, "--renew-anon-volumes"),
+          "/before",
+        );
+      } finally {
+        await runCompose("down", "--volumes");
+      }
+    },
+  );
 
   await checkSwap(
     "Confluent with the listed volumes: a rollback finds the data of a first start",

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigFile } from "./configFile.ts";
-import { hasData, hasEpoch, hasLogs, type DataLocation } from "./dataLocation.ts";
+import { hasData, hasEpoch, hasLogs, isSameDir, type DataLocation } from "./dataLocation.ts";
 import { getMemberIds, hasConfluentMembers, type MemberList } from "./members.ts";
 import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
@@ -27,7 +27,8 @@ export function assertConfigFileApplies(
   others: readonly DataLocation[],
   images: readonly ImageName[],
 ): void {
-  const isConfigured = (dir: string): boolean => [configured.dataDir, configured.dataLogDir].includes(dir);
+  const isConfigured = (dir: string): boolean =>
+    [configured.dataDir, configured.dataLogDir].some((other) => isSameDir(other, dir));
   const isSettled = hasData(configured.dataDir) || isOnUserVolume(files, configured.dataDir);
   for (const { image, dataDir, dataLogDir } of others) {
     const dirs = [dataDir, dataLogDir].filter((dir) => !isConfigured(dir));

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { ZabraError } from "../../util/zabraError.ts";
-import { hasLogs, hasSnapshots, listDir, type DataLocation } from "./dataLocation.ts";
+import { hasLogs, hasSnapshots, listDir, wasUsed, type DataLocation } from "./dataLocation.ts";
 import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
 import type { Variables } from "./variables.ts";
 
@@ -9,7 +9,8 @@ const reattachHint =
   "Compose reattaches the anonymous volumes of Confluent's image only if the edit that changes `image:` also " +
   "adds `volumes: [/var/lib/zookeeper/data, /var/lib/zookeeper/log]`, apart from paths that you already " +
   "mount. If the old container is already replaced, find its volumes with " +
-  "`docker volume ls --filter dangling=true`, and mount them at those paths";
+  "`docker volume ls --filter dangling=true`, mount them at those paths, and recreate this container with " +
+  "`docker compose up -d --renew-anon-volumes` and the name of its service";
 
 /** Throws if the user supplied the template from which Confluent's image generates its configuration. */
 export function assertNoTemplate({ root }: ContainerFiles): void {
@@ -24,7 +25,8 @@ export function assertNoTemplate({ root }: ContainerFiles): void {
 /**
  * Throws if Confluent's logs stayed behind in an anonymous volume. Returns the marker files to create. A
  * server that had no clients also leaves a snapshot without logs, so only version-2 in a separate log
- * directory, or else the marker, shows that the logs were never stored anywhere else.
+ * directory, or else a marker, shows that the swap is complete. If the log volume is dropped after that, the
+ * server starts without it, as in Confluent's image.
  */
 export function checkConfluentLogs(
   { image, dataDir, dataLogDir }: DataLocation,
@@ -33,18 +35,17 @@ export function checkConfluentLogs(
   // Confluent's image does not read ZOO_DATA_DIR, so that variable was set for Zabra.
   if (image !== "Confluent" || variables.peek("ZOO_DATA_DIR") === dataDir) return [];
   const hasLogDir = dataDir !== dataLogDir;
-  if (hasLogDir && existsSync(join(dataLogDir, "version-2"))) return [];
-  const marker = join(dataDir, "logsInDataDir");
+  const marker = join(dataDir, hasLogDir ? "logsInLogDir" : "logsInDataDir");
   if (existsSync(marker)) return [];
+  if (hasLogDir && wasUsed(dataLogDir)) return [marker];
   // ZooKeeper 3.4 leaves version-2 in the data directory empty until it takes its first snapshot.
-  const wasUsed =
-    hasSnapshots(dataDir) || (basename(dataDir) === "data" && existsSync(join(dataDir, "version-2")));
-  if (wasUsed && !hasLogs(dataDir) && variables.getFlag("ZABRA_ACCEPT_MISSING_LOGS") !== true)
+  const hadServer = hasSnapshots(dataDir) || (basename(dataDir) === "data" && wasUsed(dataDir));
+  if (hadServer && !hasLogs(dataDir) && variables.getFlag("ZABRA_ACCEPT_MISSING_LOGS") !== true)
     throw new ZabraError(
       `${dataDir}/version-2 exists but has no transaction logs, so all writes that are in no snapshot would be lost`,
       `${reattachHint}. To start without those writes, set ZABRA_ACCEPT_MISSING_LOGS=true`,
     );
-  return hasLogDir ? [] : [marker];
+  return [marker];
 }
 
 /** Warns on a first start if Confluent's image can have left the data in anonymous volumes. */

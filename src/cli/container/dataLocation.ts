@@ -1,4 +1,4 @@
-import { readdirSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -90,6 +90,20 @@ export const hasSnapshots = (dir: string): boolean =>
 export const hasEpoch = (dir: string): boolean => listDataFiles(dir).includes("currentEpoch");
 export const hasData = (dir: string): boolean => hasSnapshots(dir) || hasLogs(dir) || hasEpoch(dir);
 
+/** Returns true if a server has run in `dir`. ZooKeeper 3.4 without clients leaves only an empty version-2. */
+export const wasUsed = (dir: string): boolean => existsSync(join(dir, "version-2"));
+
+/** Returns true if both paths lead to the same directory, for example because a volume is mounted twice. */
+export function isSameDir(a: string, b: string): boolean {
+  if (resolve(a) === resolve(b)) return true;
+  try {
+    const [statA, statB] = [statSync(a, { bigint: true }), statSync(b, { bigint: true })];
+    return statA.dev === statB.dev && statA.ino === statB.ino;
+  } catch {
+    return false;
+  }
+}
+
 /**
  * Returns true if the logs contain the entire history, but there is no snapshot. ZooKeeper 3.4 leaves its
  * data in this state until it takes its first snapshot.
@@ -160,7 +174,9 @@ export function selectLocation(candidates: readonly DataLocation[], warnings: st
   const isLogDir = (dir: string): boolean =>
     candidates.some(({ dataDir, dataLogDir }) => dataDir !== dir && dataLogDir === dir && hasData(dataDir));
   const withData = candidates.filter(({ dataDir }) => hasData(dataDir) && !isLogDir(dataDir));
-  const dirsWithData = [...new Set(withData.map(({ dataDir }) => resolve(dataDir)))];
+  const dirsWithData = withData
+    .map(({ dataDir }) => resolve(dataDir))
+    .filter((dir, i, dirs) => dirs.findIndex((other) => isSameDir(other, dir)) === i);
   if (dirsWithData.length > 1) {
     const lastWrites = dirsWithData.map(
       (dir) =>
@@ -168,9 +184,10 @@ export function selectLocation(candidates: readonly DataLocation[], warnings: st
     );
     throw new ZabraError(
       `found ZooKeeper data in ${dirsWithData.join(" and in ")}, and cannot tell which data to serve`,
-      `${lastWrites.join(", and ")}. Zabra 0.1.0 wrote to /data and /datalog, even if another ` +
-        "image's volume was mounted. Back up all of these directories first, for example with docker cp. " +
-        "Then rename the version-2 directories of the obsolete data, or remove its volumes from this container",
+      `${lastWrites.join(", and ")}. The server wrote to /data and /datalog if no other volume was mounted, and ` +
+        "Zabra 0.1.0 always did. Back up all of these directories first, for example with docker cp. " +
+        "Then rename the version-2 directories of the obsolete data, or remove its volumes from this container. " +
+        "In Compose, `up -d --renew-anon-volumes` with the name of this service detaches all of its anonymous volumes",
     );
   }
   // Candidates can share a data directory and differ in the log directory.

@@ -30,6 +30,7 @@ function prepareContainer(command: readonly string[]): string[] {
     command[0] === "zkServer.sh",
   );
   for (const warning of plan.warnings) process.stderr.write(`warning: ${warning}\n`);
+  for (const note of plan.notes) process.stderr.write(`note: ${note}\n`);
   for (const dir of [...plan.dirs, ...plan.files.map(({ path }) => dirname(path))])
     runFileOperation(`create ${dir}`, () => mkdirSync(dir, { recursive: true }));
   const lines = Object.entries(plan.exports).map(([name, value]) =>

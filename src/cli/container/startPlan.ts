@@ -27,6 +27,7 @@ import {
   hasWurstmeisterMount,
   restrictToVolumes,
   selectLocation,
+  wasUsed,
   type DataLocation,
 } from "./dataLocation.ts";
 import {
@@ -71,6 +72,8 @@ export interface StartPlan {
   /** The variables to export. An undefined value unsets the variable. */
   readonly exports: Environment;
   readonly warnings: readonly string[];
+  /** Messages that require no action in most containers. */
+  readonly notes: readonly string[];
 }
 
 /** The facts about a container that the steps of the plan share. */
@@ -153,7 +156,30 @@ export function planStart(
       ? listCredentialFiles(variables, configFile?.valueByKey ?? collectValues(translation), scripts)
       : [];
   const user = selectUser(container, containerFiles);
-  return { dirs, files, user, credentialFiles, exports, warnings: variables.warnings };
+  return {
+    dirs,
+    files,
+    user,
+    credentialFiles,
+    exports,
+    warnings: variables.warnings,
+    notes: listNotes(container, containerFiles),
+  };
+}
+
+/** wurstmeister's image has no variables, so a swap from it looks like a first start of the official image. */
+function listNotes(
+  { images, location, configFile, addressTemplate }: Container,
+  { root }: ContainerFiles,
+): string[] {
+  const { dataDir, dataLogDir } = location;
+  if (images.length > 0 || dataDir !== join(root, "data") || addressTemplate !== undefined) return [];
+  if (configFile?.image === "official" || wasUsed(dataDir) || wasUsed(dataLogDir)) return [];
+  return [
+    "starting with an empty tree. If this service used wurstmeister's image before, its data is in an " +
+      "anonymous volume, even if /data was mounted. To serve that data, find the volume with " +
+      "`docker volume ls --filter dangling=true`, and mount it at /opt/zookeeper-3.4.13/data",
+  ];
 }
 
 function planEmptyFile(path: string): PlannedFile {
@@ -250,7 +276,9 @@ function findSuppliedId(
  */
 function assertCanJoin({ list, location, configFile }: Container): void {
   const { image, dataDir, dataLogDir } = location;
-  if (!hasLogs(dataLogDir) || hasEpoch(dataDir) || existsSync(join(dataDir, joinMarker))) return;
+  // A server that had no clients leaves no logs. An emptied member differs from it by its myid file.
+  const hadServer = hasLogs(dataLogDir) || (wasUsed(dataDir) && !existsSync(join(dataDir, "myid")));
+  if (!hadServer || hasEpoch(dataDir) || existsSync(join(dataDir, joinMarker))) return;
   // /conf/zoo.cfg names its own data directory, whichever image that path resembles.
   if (configFile?.image === "official" || (configFile?.image ?? list?.image ?? "official") === image) return;
   const source = configFile?.path ?? list?.variable ?? "ZOO_CFG_EXTRA";

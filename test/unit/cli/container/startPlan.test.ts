@@ -1,4 +1,12 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect } from "chai";
@@ -340,8 +348,12 @@ describe("the container start plan", () => {
     expect(started.plan.warnings.join()).to.match(pattern);
     mount("/data");
     expect(start(env).config.ensemble?.sid).to.equal(1n);
-    write(`${confluentDirs[0]}/version-2/snapshot.0`);
+    mount(confluentDirs[0]);
     expect(() => start(env)).to.throw(pattern);
+    write(`${confluentDirs[0]}/version-2/snapshot.0`);
+    expect(() => start(env)).to.throw(
+      /ZOO_SERVERS lists an ensemble, but \S+ contains the data of a standalone/,
+    );
   });
 
   for (const [name, dataDir, logDir] of [
@@ -425,6 +437,39 @@ describe("the container start plan", () => {
       start({ ...confluent, ZABRA_ACCEPT_MISSING_LOGS: "true" });
       expect(start(confluent).plan.warnings).to.deep.equal([]);
     });
+
+  it("starts without Confluent's log volume once it has served the data, as the original does", () => {
+    mount(...confluentDirs);
+    writeData(confluentDirs[0], confluentDirs[1]);
+    start(confluent);
+    rmSync(join(root, confluentDirs[1], "version-2"), { recursive: true });
+    expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
+  });
+
+  for (const hasConfigFile of [false, true])
+    it(`serves a volume that is mounted twice, ${hasConfigFile ? "with" : "without"} a zoo.cfg`, () => {
+      mount("/data", "/datalog", "/var/lib/zookeeper");
+      writeData("/data");
+      symlinkSync(join(root, "data"), join(root, confluentDirs[0]));
+      if (hasConfigFile) write("/conf/zoo.cfg", `clientPort=2181\ndataDir=${root}/data\n`);
+      expect(getDirs(start({}))[0]).to.be.oneOf(["/data", confluentDirs[0]]);
+    });
+
+  it("mentions wurstmeister's anonymous volume only on a first start that can follow that image", () => {
+    expect(start({}).plan.notes.join()).to.include("mount it at /opt/zookeeper-3.4.13/data");
+    expect(start(bitnami).plan.notes).to.deep.equal([]);
+    writeData("/data", "/datalog");
+    expect(start({}).plan.notes).to.deep.equal([]);
+  });
+
+  it("does not form an ensemble from wurstmeister servers that had no clients", () => {
+    const [dir, env] = ["/opt/zookeeper-3.4.13/data", { ZOO_MY_ID: "2", ZOO_SERVERS: officialList }];
+    mount(dir);
+    mkdirSync(join(root, dir, "version-2"));
+    expect(() => start(env)).to.throw("contains the data of a standalone server");
+    write(`${dir}/myid`, "2\n");
+    expect(start(env).getValue("server.3")).to.equal("c:1:2");
+  });
 
   it("restarts on its own snapshot without logs in Confluent's data directory", () => {
     mount("/var/lib/zookeeper/data");
