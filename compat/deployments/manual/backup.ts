@@ -78,18 +78,18 @@ function assertMode(name: string, mode: number): void {
 }
 
 const backupSteps: readonly Step[] = [
-  { marker: "> credentials", verify: () => assertMode("credentials", 0o600) },
   {
-    marker: "zabra backup backups --auth-file",
+    marker: "--from data",
     prepare: () => server.write("/saved", "one"),
     verify: (output) => {
-      assert.equal(hasLogs(output), false);
+      assert.equal(hasLogs(output), true);
       assertMode("backups", 0o700);
     },
   },
-  { marker: "--from data", verify: (output) => assert.equal(hasLogs(output), true) },
-  { marker: "--quiet", verify: (output) => assert.deepEqual([output, listBackups().length], ["", 3]) },
-  { marker: "--list", verify: (output) => assert.match(output, /^History 1 of 1.*\n( {2}backups.*\n){3}$/) },
+  { marker: "--quiet", verify: (output) => assert.deepEqual([output, listBackups().length], ["", 2]) },
+  { marker: "--list", verify: (output) => assert.match(output, /^History 1 of 1.*\n( {2}backups.*\n){2}$/) },
+  { marker: "> credentials", verify: () => assertMode("credentials", 0o600) },
+  { marker: "zabra backup backups --auth-file", verify: (output) => assert.equal(hasLogs(output), false) },
   {
     marker: "zabra restore backups",
     prepare: async () => {

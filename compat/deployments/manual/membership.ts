@@ -17,7 +17,7 @@ import { createWaiter } from "../../../test/harness/poll.ts";
 import { check, finishAndExit, totals } from "../../../test/harness/results.ts";
 import { enterNamespace, HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { zabraBin } from "../../harness/paths.ts";
-import { readCodeBlocks, readShellBlocksBySection } from "./commands.ts";
+import { findShellExample, readCodeBlocks, readShellBlocksBySection } from "./commands.ts";
 import { runScript } from "./shell.ts";
 
 const guidePath = "docs/membership.md";
@@ -200,7 +200,7 @@ try {
   await runStep("an empty server replaces a member", [1, 2, 3], () => replaceMember(false));
   await runStep("a rolling restart enables reconfig", [1, 2, 3], async () => {
     const [enableBlock, credentialsBlock] = getBlocks("Enable reconfig");
-    await runOnMembers(enableBlock);
+    await runOnMembers(enableBlock, (text) => findShellExample("docs/securing.md", "superDigest") + text);
     await runOnHost(1, credentialsBlock);
   });
   await runStep("reconfig grows three members to five", hostIds, async () => {
