@@ -57,7 +57,8 @@ await check("the docker examples build and push the image", async () => {
     trap 'podman rmi --ignore --no-prune localhost/zabra "$REGISTRY/zabra:1"' EXIT
     docker() {
       case $1 in
-        build) podman build --pull-never --layers "\${npm_args[@]}" "\${@:2}" ;;
+        # The base image is local, so drop the example's --pull.
+        build) [ "$2" = --pull ] && podman build --pull-never --layers "\${npm_args[@]}" "\${@:3}" ;;
         push) podman "$@" dir:../pushed ;;
       esac
     }

@@ -39,7 +39,10 @@ const yarn4InstallCommand = [
 ];
 const packageManagers: Readonly<Record<string, PackageManager>> = {
   npm: { install: ["npm", "install"] },
-  pnpm: { install: [process.execPath, getToolPath("pnpm", "bin", "pnpm.mjs"), "install"] },
+  pnpm: {
+    install: [process.execPath, getToolPath("pnpm", "bin", "pnpm.mjs"), "install"],
+    files: { "pnpm-workspace.yaml": "allowBuilds: { bufferutil: true, koffi: true }\n" },
+  },
   yarn1: { install: [process.execPath, getToolPath("yarn", "bin", "yarn.js"), "install"] },
   yarn4: { install: yarn4InstallCommand, files: { ".yarnrc.yml": "nodeLinker: node-modules\n" } },
   "yarn4-pnp": {
