@@ -1,4 +1,5 @@
 import { isatty } from "node:tty";
+import { forceExit } from "../node/forceExit.ts";
 import { delay, setImmediate } from "../node/realTime.ts";
 import type { Log } from "../server/log/logger.ts";
 import { reopenLogFiles } from "../server/log/rotatingFile.ts";
@@ -139,6 +140,9 @@ export async function runAndExit(run: () => Promise<number>, flushTimeoutMs = In
     await flushOutput(flushTimeoutMs);
     exitCode ||= ExitCode.UNEXPECTED_ERROR;
   }
+  // A DNS lookup cannot be canceled, and takes 10 s or more if the name server does not respond.
+  if (process.getActiveResourcesInfo().some((name) => /^Get(Addr|Name)InfoReqWrap$/.test(name)))
+    process.on("exit", forceExit);
   process.exit(exitCode);
 }
 

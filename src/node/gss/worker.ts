@@ -1,6 +1,6 @@
-import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
 import { Fifo } from "../../util/fifo.ts";
+import { forceExit, resolveKoffiPath } from "../forceExit.ts";
 import { setImmediate } from "../realTime.ts";
 import { GssLibrary, type GssReply, type GssRequest, type Koffi } from "./library.ts";
 
@@ -110,6 +110,7 @@ export class GssWorker {
   #setBusy(isBusy: boolean): void {
     if (isBusy === this.#isBusy) return;
     this.#isBusy = isBusy;
+    // The library cannot be interrupted while it waits for the KDC.
     if (isBusy) process.on("exit", forceExit);
     else process.off("exit", forceExit);
   }
@@ -128,27 +129,6 @@ export class GssWorker {
 /** Fails a call asynchronously to avoid reentering the caller. */
 function failAsync(callback: GssJob["callback"], reason: string): void {
   setImmediate(() => callback({ ok: false, reason }));
-}
-
-function resolveKoffiPath(): string | null {
-  try {
-    return createRequire(import.meta.url).resolve("koffi");
-  } catch {
-    return null;
-  }
-}
-
-/**
- * Forces the process to exit while a call is in flight. Node would otherwise wait for the thread, and the
- * library cannot be interrupted while it waits for the KDC.
- */
-function forceExit(exitCode: number): void {
-  const koffiPath = resolveKoffiPath();
-  if (koffiPath === null || process.platform !== "linux") return;
-  const koffi: { load(library: null): { func(definition: string): (code: number) => void } } = createRequire(
-    import.meta.url,
-  )(koffiPath);
-  koffi.load(null).func("void _exit(int status)")(exitCode);
 }
 
 /**
