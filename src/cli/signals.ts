@@ -1,5 +1,5 @@
 import { isatty } from "node:tty";
-import { forceExit } from "../node/forceExit.ts";
+import { exitProcess } from "../node/forceExit.ts";
 import { delay, setImmediate } from "../node/realTime.ts";
 import type { Log } from "../server/log/logger.ts";
 import { reopenLogFiles } from "../server/log/rotatingFile.ts";
@@ -72,7 +72,7 @@ export function installShutdownHandlers(startupPromise: Promise<RunningServer>, 
   const onSignal = (signal: StopSignal): void => {
     if (isStopping) {
       log.warn(`${signal} received again: exiting immediately`);
-      process.exit(signal === "SIGTERM" ? ExitCode.TERMINATED_TWICE : ExitCode.INTERRUPTED_TWICE);
+      exitProcess(signal === "SIGTERM" ? ExitCode.TERMINATED_TWICE : ExitCode.INTERRUPTED_TWICE);
     }
     stop(signal);
   };
@@ -140,10 +140,7 @@ export async function runAndExit(run: () => Promise<number>, flushTimeoutMs = In
     await flushOutput(flushTimeoutMs);
     exitCode ||= ExitCode.UNEXPECTED_ERROR;
   }
-  // A DNS lookup cannot be canceled, and takes 10 s or more if the name server does not respond.
-  if (process.getActiveResourcesInfo().some((name) => /^Get(Addr|Name)InfoReqWrap$/.test(name)))
-    process.on("exit", forceExit);
-  process.exit(exitCode);
+  exitProcess(exitCode);
 }
 
 /**

@@ -27,3 +27,10 @@ export function forceExit(exitCode: number): void {
     // The process still exits once its threads have finished.
   }
 }
+
+/** Exits without waiting for DNS lookups. They cannot be canceled, and take 10 s or more during an outage. */
+export function exitProcess(exitCode: number): never {
+  if (process.getActiveResourcesInfo().some((name) => /^Get(Addr|Name)InfoReqWrap$/.test(name)))
+    process.on("exit", forceExit);
+  process.exit(exitCode);
+}

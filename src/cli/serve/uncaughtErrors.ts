@@ -1,3 +1,4 @@
+import { exitProcess } from "../../node/forceExit.ts";
 import type { Log } from "../../server/log/logger.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
@@ -12,7 +13,7 @@ export function logProcessErrors(log: Log): () => void {
       { err: error },
       `bug: ${getErrorMessage(error)}; exiting because the server's state may be inconsistent`,
     );
-    process.exit(ExitCode.UNEXPECTED_ERROR);
+    exitProcess(ExitCode.UNEXPECTED_ERROR);
   };
   const onWarning = (warning: Error): void => log.warn(`Node: ${warning.name}: ${warning.message}`);
   // With --no-warnings, Node installs no default listener, so warnings stay suppressed.

@@ -54,7 +54,11 @@ export class Lifecycle {
   async stop(shutdown: () => Promise<void>): Promise<void> {
     if (this.#state === "starting" || this.#state === "serving") {
       this.#state = "stopping";
-      await shutdown();
+      await shutdown().catch((error: unknown) => {
+        // Release the remaining resources, which would keep the process alive.
+        this.crash(error);
+        throw error;
+      });
       // If the last writes could not be synced, the server has failed and exits with that failure's code.
       if (!this.hasFailed) this.#markStopped(ExitCode.EXECUTION_FINISHED);
     }
