@@ -36,7 +36,15 @@ export function checkConfluentLogs(
   if (image !== "Confluent" || variables.peek("ZOO_DATA_DIR") === dataDir) return [];
   const hasLogDir = dataDir !== dataLogDir;
   const marker = join(dataDir, hasLogDir ? "logsInLogDir" : "logsInDataDir");
-  if (existsSync(marker)) return [];
+  if (existsSync(marker)) {
+    if (hasLogDir && hasSnapshots(dataDir) && !wasUsed(dataLogDir))
+      variables.warnings.push(
+        `${dataLogDir} is empty, so the writes since the last snapshot are missing. Mount a named volume there ` +
+          "to keep the logs through `docker compose down`. The old logs may still be in a volume that " +
+          "`docker volume ls --filter dangling=true` lists",
+      );
+    return [];
+  }
   if (hasLogDir && wasUsed(dataLogDir)) return [marker];
   // ZooKeeper 3.4 leaves version-2 in the data directory empty until it takes its first snapshot.
   const hadServer = hasSnapshots(dataDir) || (basename(dataDir) === "data" && wasUsed(dataDir));

@@ -90,7 +90,9 @@ export const hasSnapshots = (dir: string): boolean =>
 export const hasEpoch = (dir: string): boolean => listDataFiles(dir).includes("currentEpoch");
 export const hasData = (dir: string): boolean => hasSnapshots(dir) || hasLogs(dir) || hasEpoch(dir);
 
-/** Returns true if a server has run in `dir`. ZooKeeper 3.4 without clients leaves only an empty version-2. */
+/**
+ * Returns true if a server has run in `dir`. ZooKeeper 3.4 without clients leaves only an empty version-2.
+ */
 export const wasUsed = (dir: string): boolean => existsSync(join(dir, "version-2"));
 
 /** Returns true if both paths lead to the same directory, for example because a volume is mounted twice. */
@@ -138,6 +140,9 @@ export function findOtherLocations(
     if (hasOnlyLogDir && !images.includes(image) && !hasData(usedDirs[0])) return [];
     // If only one of two directories is a volume, it stores both the snapshots and the logs.
     const [dataDir, imageLogDir = dataDir] = usedDirs;
+    // A second mount of the official data directory adds nothing unless it comes with logs or variables.
+    const isSecondMount = resolve(official.dataDir) !== dataDir && isSameDir(official.dataDir, dataDir);
+    if (isSecondMount && !images.includes(image) && !usedDirs.some(hasLogs)) return [];
     // Bitnami also reads ZOO_DATA_LOG_DIR, which Zabra's image always sets.
     const usesLogVariable =
       image === "Bitnami" &&
@@ -187,12 +192,26 @@ export function selectLocation(candidates: readonly DataLocation[], warnings: st
       `${lastWrites.join(", and ")}. The server wrote to /data and /datalog if no other volume was mounted, and ` +
         "Zabra 0.1.0 always did. Back up all of these directories first, for example with docker cp. " +
         "Then rename the version-2 directories of the obsolete data, or remove its volumes from this container. " +
-        "In Compose, `up -d --renew-anon-volumes` with the name of this service detaches all of its anonymous volumes",
+        "If the data and the logs that you keep are not on anonymous volumes, `docker compose up -d " +
+        "--renew-anon-volumes` with the name of this service removes those for you",
     );
   }
   // Candidates can share a data directory and differ in the log directory.
   const finalists = withData.length > 0 ? withData : candidates;
-  const location = finalists.find(({ dataLogDir }) => hasLogs(dataLogDir)) ?? finalists[0];
+  const withLogs = finalists.filter(({ dataLogDir }) => hasLogs(dataLogDir));
+  const location = withLogs.at(0) ?? finalists[0];
+  const rival = withLogs.find(
+    ({ dataDir, dataLogDir }) =>
+      withData.length > 0 &&
+      resolve(dataDir) !== resolve(location.dataDir) &&
+      !isSameDir(dataLogDir, location.dataLogDir),
+  );
+  if (rival !== undefined)
+    throw new ZabraError(
+      `${location.dataDir} and ${rival.dataDir} are the same directory, but both ${location.dataLogDir} and ` +
+        `${rival.dataLogDir} contain transaction logs`,
+      "back up both, and then remove the mounts of the image that did not run last. Zabra 0.1.0 wrote to /data and /datalog",
+    );
   for (const { image, dataDir } of candidates)
     if (image !== "official" && !hasData(dataDir) && resolve(dataDir) !== resolve(location.dataDir))
       warnings.push(`${dataDir} is empty and remains unused, because the server uses ${location.dataDir}`);

@@ -163,11 +163,13 @@ export function planStart(
     credentialFiles,
     exports,
     warnings: variables.warnings,
-    notes: listNotes(container, containerFiles),
+    notes: isServerCommand ? listNotes(container, containerFiles) : [],
   };
 }
 
-/** wurstmeister's image has no variables, so a swap from it looks like a first start of the official image. */
+/**
+ * wurstmeister's image has no variables, so a swap from it looks like a first start of the official image.
+ */
 function listNotes(
   { images, location, configFile, addressTemplate }: Container,
   { root }: ContainerFiles,
@@ -178,7 +180,8 @@ function listNotes(
   return [
     "starting with an empty tree. If this service used wurstmeister's image before, its data is in an " +
       "anonymous volume, even if /data was mounted. To serve that data, find the volume with " +
-      "`docker volume ls --filter dangling=true`, and mount it at /opt/zookeeper-3.4.13/data",
+      "`docker volume ls --filter dangling=true`, mount it at /opt/zookeeper-3.4.13/data, and remove what this start " +
+      "writes to /data/version-2 and /datalog/version-2",
   ];
 }
 

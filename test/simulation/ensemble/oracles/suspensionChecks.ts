@@ -21,8 +21,9 @@ export class SuspensionChecks {
   /** Checks that the member notices a diverged tree while it applies transactions for suspended clients. */
   instrumentDigests(data: PeerData): void {
     const originalApply = data.apply.bind(data);
-    data.apply = (proposal, isExact = true) => {
-      const shouldCompare = isExact && data.suspendedClients !== null && proposal.zxid > data.lastZxid;
+    data.apply = (proposal, isExact?: boolean) => {
+      const shouldCompare =
+        isExact !== false && data.suspendedClients !== null && proposal.zxid > data.lastZxid;
       originalApply(proposal, isExact);
       if (!shouldCompare) return;
       const { header, digest } = readTxn(new JuteReader(proposal.data));

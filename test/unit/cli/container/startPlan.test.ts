@@ -443,7 +443,19 @@ describe("the container start plan", () => {
     writeData(confluentDirs[0], confluentDirs[1]);
     start(confluent);
     rmSync(join(root, confluentDirs[1], "version-2"), { recursive: true });
-    expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
+    const started = start(confluent);
+    expect(getDirs(started)).to.deep.equal(confluentDirs);
+    expect(started.plan.warnings.join()).to.include("the writes since the last snapshot are missing");
+  });
+
+  it("serves a volume that is mounted twice without logs, but does not choose between two logs", () => {
+    mount("/data", "/datalog", "/var/lib/zookeeper");
+    write("/data/version-2/snapshot.0");
+    symlinkSync(join(root, "data"), join(root, confluentDirs[0]));
+    expect(getDirs(start({}))).to.deep.equal(["/data", "/datalog"]);
+    rmSync(join(root, "conf"), { recursive: true });
+    for (const dir of ["/datalog", confluentDirs[1]]) write(`${dir}/version-2/log.1`);
+    expect(() => start(confluent)).to.throw(/are the same directory, but both .* contain transaction logs/);
   });
 
   for (const hasConfigFile of [false, true])
@@ -456,6 +468,7 @@ describe("the container start plan", () => {
     });
 
   it("mentions wurstmeister's anonymous volume only on a first start that can follow that image", () => {
+    expect(planStart({}, getFiles(), false).notes).to.deep.equal([]);
     expect(start({}).plan.notes.join()).to.include("mount it at /opt/zookeeper-3.4.13/data");
     expect(start(bitnami).plan.notes).to.deep.equal([]);
     writeData("/data", "/datalog");
