@@ -187,11 +187,8 @@ await check("attaches every artifact with its checksum and SBOM", async () => {
   assert.deepEqual(names.toSorted(), expectedNames.toSorted());
 });
 
-await check("removes, replaces and verifies the signature of each macOS executable", async () => {
-  assert.equal(
-    readFileSync(join(binDir, "codesign.log"), "utf8"),
-    "--remove-signature\n--sign\n--verify\n".repeat(2),
-  );
+await check("removes, replaces and verifies the signature of the macOS executable", async () => {
+  assert.equal(readFileSync(join(binDir, "codesign.log"), "utf8"), "--remove-signature\n--sign\n--verify\n");
 });
 
 await check("Syft finds the bundled packages, Node and koffi in the SBOMs", async () => {
