@@ -92,6 +92,7 @@ export class ClientSession {
   #lastReceivedMs = 0;
   /** Send time of the most recent request that received a reply in this session. */
   #lastAckedRequestSentMs = 0;
+  #connectSentMs = 0;
   #connectedAtMs = 0;
   #pausedUntilMs = 0;
   /** True once the application has closed the session. */
@@ -197,6 +198,7 @@ export class ClientSession {
     this.#isCloseExpected = false;
     this.#codec = new ClientCodec();
     if (library.shouldResetXids) this.#nextXid = library.firstXid;
+    this.#connectSentMs = time.nowMs;
     this.#pingDueMs = Infinity;
     this.#readDeadlineMs =
       time.nowMs +
@@ -417,7 +419,7 @@ export class ClientSession {
       this.#resetSession();
       return this.reconnect();
     }
-    const { time, history } = this.#deps;
+    const { time } = this.#deps;
     const isSameSession = sessionId === this.id;
     if (!isSameSession) this.#isReadOnlySession = isReadOnly;
     this.id = sessionId;
@@ -436,8 +438,7 @@ export class ClientSession {
     this.#deps.recordCase(
       isReadOnly ? "read-only connections" : isSameSession ? "sessions resumed" : "sessions created",
     );
-    if (isSameSession && this.isRelyingOnSession && history.closedSessions.has(sessionId))
-      this.#reportViolation(`resumed session ${toHex(sessionId)} after its close was committed`);
+    if (isSameSession && this.isRelyingOnSession) this.#checkResumption();
     if (isSameSession) this.#deps.replyOracle.onResumed(sessionId, time.nowMs);
     this.#watchOracle.onConnected();
     for (const request of buildSetWatchesRequests(
@@ -448,6 +449,17 @@ export class ClientSession {
     ))
       this.send(request, null, this.library.setWatchesMode === "special" ? Xid.SET_WATCHES : this.#nextXid++);
     this.#listener.onConnected(isSameSession);
+  }
+
+  /**
+   * Checks that a closed session is not resumed. The leader's confirmation can be in transit for so long that
+   * the session expires after it. Only the lease of a session with ephemeral znodes must detect that.
+   */
+  #checkResumption(): void {
+    const close = this.#deps.history.closedSessions.get(this.id);
+    if (close === undefined) return;
+    if (close.hadEphemerals || close.proposedMs - this.#connectSentMs < this.timeoutMs)
+      this.#reportViolation(`resumed session ${toHex(this.id)} after its close was committed`);
   }
 
   /**

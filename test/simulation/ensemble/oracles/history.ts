@@ -27,6 +27,12 @@ export interface HistoryListener {
   onEphemeralsRemoved(sessionId: bigint, proposal: Proposal): void;
 }
 
+/** The first transaction of a session's close. */
+interface SessionClose {
+  readonly proposedMs: number;
+  readonly hadEphemerals: boolean;
+}
+
 const successOutcome: WriteOutcome = { err: 0, paths: [], violation: null };
 
 /**
@@ -46,7 +52,7 @@ export class History {
    * Sessions that are closed or closing. If closing a session takes several transactions, the session is
    * added when its first ephemeral znodes are deleted.
    */
-  readonly closedSessions = new Set<bigint>();
+  readonly closedSessions = new Map<bigint, SessionClose>();
   /** The committed createSession and closeSession transactions, oldest first. */
   readonly #sessionTxns: { readonly zxid: bigint; readonly id: bigint; readonly isCreate: boolean }[] = [];
   readonly #proposals = new Map<bigint, Proposal>();
@@ -219,7 +225,11 @@ export class History {
 
   #closeSession(sessionId: bigint, paths: readonly string[], proposal: Proposal): void {
     this.liveSessions.delete(sessionId);
-    this.closedSessions.add(sessionId);
+    if (!this.closedSessions.has(sessionId))
+      this.closedSessions.set(sessionId, {
+        proposedMs: proposal.proposedMs,
+        hadEphemerals: paths.length > 0,
+      });
     for (const path of paths) {
       if (this.tree.get(path)?.owner !== sessionId)
         this.#reporter.reportViolation(
