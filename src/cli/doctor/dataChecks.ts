@@ -423,6 +423,19 @@ const requiredSnapshotTemplate: FindingTemplate = {
   next: "look for an intact copy of the file first, because it may allow the server to start without data loss",
 };
 
+/** Matches the reasons for rejecting a snapshot that ends early, with or without compression. */
+const incompleteSnapshotPattern = /: (the file (is empty|[^:]*is truncated)[^:]*|unexpected end of file)$/;
+
+/**
+ * Finding template for an incomplete snapshot that startup does not need. ZooKeeper writes a snapshot under
+ * its final name, so it leaves such a file whenever it is killed during a snapshot.
+ */
+const incompleteSnapshotTemplate: FindingTemplate = {
+  ...warningTemplates.DAMAGED_SNAPSHOT,
+  weight: "note",
+  next: "none if ZooKeeper was stopped while it wrote this snapshot; otherwise, check the disk",
+};
+
 const possibleGapLossMessage =
   "unknown, because a torn log is followed by a new epoch and no digest confirms that the log is " +
   "complete. An ensemble member recovers by fetching a snapshot from the leader";
@@ -443,7 +456,8 @@ export function warningsToFindings(dryRun: DryRunResult, isRunning: boolean): Fi
       if (startupError !== null && code === "DAMAGED_SNAPSHOT") {
         if (startupError instanceof ZabraError && startupError.file === file) return [];
         template = requiredSnapshotTemplate;
-      }
+      } else if (code === "DAMAGED_SNAPSHOT" && incompleteSnapshotPattern.test(message))
+        template = incompleteSnapshotTemplate;
       return [{ kind: "disk", weight: "note", loss: "none detected", next: null, ...template, cause }];
     },
   );

@@ -6,6 +6,7 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
@@ -139,6 +140,20 @@ describe("zabra doctor with a data directory", function () {
     const { findings } = await diagnoseDataDir(getGoldenDiskPath("snapbad_flip/data"));
     expect(getSingleFinding(findings, "damaged-snapshot")).to.include({ weight: "todo" });
   });
+
+  for (const dataset of ["snap_checked", "snap_gz", "snap_snappy"])
+    for (const length of [0, 100])
+      it(`only notes a snapshot of ${dataset} that ZooKeeper left after ${length} bytes`, async () => {
+        await withGoldenCopy(`${dataset}/data`, async (dir) => {
+          const versionDir = join(dir, "version-2");
+          const names = readdirSync(versionDir).filter((name) => name.startsWith("snapshot."));
+          const getZxid = (name: string) => parseInt(name.split(".")[1], 16);
+          const [newest] = names.sort((a, b) => getZxid(b) - getZxid(a));
+          truncateSync(join(versionDir, newest), length);
+          const { findings } = await diagnoseDataDir(dir);
+          expect(getSingleFinding(findings, "damaged-snapshot")).to.include({ weight: "note" });
+        });
+      });
 
   it("reports which transactions are lost if a corrupt snapshot held the only copy", async () => {
     await withGoldenCopy("snap_checked/data", async (dir) => {

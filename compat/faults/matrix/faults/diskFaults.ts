@@ -115,7 +115,6 @@ export const diskFaults: Faults = {
   fullDisk: {
     recoverableKinds: ["apache"],
     settings: { snapCount: "600" },
-    canCorruptSnapshots: true,
     async inject({ leader, waitFaultDuration }) {
       const hasLoggedError = leader.watchLog(/ENOSPC|no space left/i);
       leader.disk.fill();
