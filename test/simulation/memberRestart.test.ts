@@ -138,6 +138,32 @@ describe("a simulated member that restarts", () => {
     expect(ensemble.processes.get(member.sid)?.core?.role.kind).to.equal("learner");
   });
 
+  it("discards an observer's transactions that the restarted voters lack", async () => {
+    const [ensemble, other] = [1, 2].map(
+      (seed) => new IdleEnsemble(seed, { hasObserverMasters: false }, dirs.logs, true),
+    );
+    await Promise.all([waitUntilServing(ensemble), waitUntilServing(other)]);
+    const leader = other.leader ?? expect.fail("no leader");
+    const body = CreateSessionRequest.encode({ timeOut: 1e8 });
+    leader.handleInput(() => leader.core?.leaderWrites?.propose(OpCode.createSession, 1n, body, null));
+    await other.advance(500);
+    // The voters are in the state of a backup from before the observer's last transaction.
+    const observer = other.processes.get(4n) ?? expect.fail("no observer");
+    expect(observer.core?.timeouts.has(1n)).to.equal(true);
+    observer.kill(false);
+    observer.disk.onOperation = null;
+    ensemble.processes.get(4n)?.kill(false);
+    for (const sid of [1n, 2n, 3n]) {
+      ensemble.restart(sid);
+      // With slower disks on the voters, the observer acknowledges the new epoch first.
+      const { disk } = ensemble.processes.get(sid) ?? expect.fail("no voter");
+      disk.onOperation = () => ensemble.time.sleep(150);
+    }
+    ensemble.start(4n, observer.disk.crash(new SeededRandom(1), true));
+    await advance(ensemble, 8000);
+    expect(ensemble.processes.get(4n)?.core?.timeouts.has(1n)).to.equal(false);
+  });
+
   it("is not displaced by a second server with the same ID", async () => {
     const { ensemble, sid, getMember } = await setUp();
     const original = getMember();
