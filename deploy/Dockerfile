@@ -11,7 +11,7 @@ COPY . .
 RUN npm run build
 
 # Use the same Node version as the build stage, because the program is compiled for that version.
-FROM node:24-slim
+FROM node:24-slim AS zabra
 ENV ZOO_CONF_DIR=/conf \
     ZOO_DATA_DIR=/data \
     ZOO_DATA_LOG_DIR=/datalog \
@@ -59,9 +59,21 @@ COPY --from=build /zabra/node_modules/@koromix /zabra/node_modules/@koromix
 
 # Scripts call bin/zkServer.sh relative to the working directory.
 WORKDIR /zabra
-# The other images' directories are not volumes, which would hide the data in a volume that is mounted above them.
+# The other images' directories are volumes only in the variants below, because a volume hides the data of a volume that
+# is mounted above it.
 VOLUME ["/data", "/datalog", "/logs"]
 # The client, quorum, election and AdminServer ports.
 EXPOSE 2181 2888 3888 8080
 ENTRYPOINT ["/docker-entrypoint.sh"]
 CMD ["zkServer.sh", "start-foreground"]
+
+# Variants for --target. Compose reattaches an anonymous volume only if the new image declares the same path.
+FROM zabra AS confluent
+VOLUME ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"]
+
+FROM zabra AS wurstmeister
+ARG ZOOKEEPER_VERSION=3.4.13
+VOLUME /opt/zookeeper-$ZOOKEEPER_VERSION/data
+
+# The last stage is the default target.
+FROM zabra

@@ -156,6 +156,17 @@ async function buildOriginal(name: string, dirs: readonly string[]): Promise<str
   return `localhost/${name}`;
 }
 
+/** Builds a variant of the image from the last stages of deploy/Dockerfile, which start from the image. */
+async function buildVariant(target: string, tag = target, ...options: readonly string[]): Promise<string> {
+  const context = join(tempDir, `variant-${tag}`);
+  mkdirSync(context);
+  const dockerfile = readFileSync(join(repoRoot, "deploy/Dockerfile"), "utf8");
+  writeFileSync(join(context, "Dockerfile"), dockerfile.slice(dockerfile.indexOf("FROM zabra AS ")));
+  const name = `localhost/zabra-variant:${tag}`;
+  await podman("build", "--pull-never", `--target=${target}`, `--tag=${name}`, ...options, context);
+  return name;
+}
+
 async function checkComposeSwaps(): Promise<void> {
   const confluentDirs = ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"];
   const wurstmeisterDirs = ["/opt/zookeeper-3.4.13/data"];
@@ -185,6 +196,45 @@ async function checkComposeSwaps(): Promise<void> {
       try {
         await write(await composeUp(original, service), "/before");
         await write(await composeUp(imageName, edited), "/before/after");
+        await expectZnode(await composeUp(original, service), "/before/after");
+      } finally {
+        await runCompose("down", "--volumes");
+      }
+    });
+
+  const confluentVariant = await buildVariant("confluent");
+  const wurstmeisterVariant = await buildVariant("wurstmeister");
+  for (const [title, original, variant, environment, volumes] of [
+    ["Confluent without volumes", confluentImage, confluentVariant, confluent, []],
+    [
+      "Confluent with a data volume",
+      confluentImage,
+      confluentVariant,
+      confluent,
+      [`named:${confluentDirs[0]}`],
+    ],
+    [
+      "Confluent with a parent volume",
+      confluentImage,
+      confluentVariant,
+      confluent,
+      ["named:/var/lib/zookeeper"],
+    ],
+    ["wurstmeister without volumes", wurstmeisterImage, wurstmeisterVariant, {}, []],
+    ["wurstmeister with an unused volume", wurstmeisterImage, wurstmeisterVariant, {}, ["named:/data"]],
+    [
+      "wurstmeister 3.4.6",
+      await buildOriginal("wurstmeister-old", ["/opt/zookeeper-3.4.6/data"]),
+      await buildVariant("wurstmeister", "old", "--build-arg=ZOOKEEPER_VERSION=3.4.6"),
+      {},
+      [],
+    ],
+  ] as const)
+    await checkSwap(`${title}: a swap of only the image to its variant keeps the data`, async () => {
+      const service = { environment, volumes };
+      try {
+        await write(await composeUp(original, service), "/before");
+        await write(await composeUp(variant, service), "/before/after");
         await expectZnode(await composeUp(original, service), "/before/after");
       } finally {
         await runCompose("down", "--volumes");

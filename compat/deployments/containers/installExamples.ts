@@ -54,7 +54,7 @@ await check("the docker examples build and push the image", async () => {
   // Podman stands in for Docker, and a directory for the registry. compose.ts and chartExamples.ts run the
   // remaining commands of these examples.
   const script = `REGISTRY=registry.test npm_args=("$@")
-    trap 'podman rmi --ignore --no-prune localhost/zabra "$REGISTRY/zabra:1"' EXIT
+    trap 'podman rmi --ignore --no-prune localhost/zabra{,:confluent,:wurstmeister} "$REGISTRY/zabra:1"' EXIT
     docker() {
       case $1 in
         # The base image is local, so drop the example's --pull.
@@ -64,7 +64,11 @@ await check("the docker examples build and push the image", async () => {
     }
     ${selectCommands(findShellExample("deploy/chart/README.md", "docker push"), "docker ")}
     ${selectCommands(findShellExample("docs/deploying.md", "docker compose"), "docker build ")}
-    podman image exists zabra`;
+    ${findShellExample("docs/containers.md", "--target")}
+    volumes() { podman image inspect --format '{{.Config.Volumes}}' "localhost/$1"; }
+    [[ $(volumes zabra) = 'map[/data:{} /datalog:{} /logs:{}]' ]]
+    [[ $(volumes zabra:confluent) = *'/var/lib/zookeeper/data:{} /var/lib/zookeeper/log:'* ]]
+    [[ $(volumes zabra:wurstmeister) = */opt/zookeeper-3.4.13/data:* ]]`;
   const lockPrefix = ["flock", join(getCacheDir(), "build.lock"), "unshare", "--mount"];
   await runScript(script, lockPrefix, ...(await getHostNpmArgs(tempDir)));
   assert.ok(existsSync(join(tempDir, "pushed", "manifest.json")));

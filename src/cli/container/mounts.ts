@@ -10,7 +10,7 @@ export interface ContainerFiles {
   readonly anonymousVolumes: readonly string[];
 }
 
-/** The VOLUME instruction of deploy/Dockerfile. Only the user can request a volume at any other path. */
+/** The volumes of the default image. The user requests any other volume, if only by choosing a variant. */
 const imageVolumes = new Set(["/data", "/datalog", "/logs"]);
 
 /**
