@@ -72,8 +72,10 @@ FROM zabra AS confluent
 VOLUME ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"]
 
 FROM zabra AS wurstmeister
-ARG ZOOKEEPER_VERSION=3.4.13
-VOLUME /opt/zookeeper-$ZOOKEEPER_VERSION/data
+VOLUME ["/opt/zookeeper-3.4.13/data"]
+
+FROM zabra AS wurstmeister-3.4.6
+VOLUME ["/opt/zookeeper-3.4.6/data"]
 
 # The last stage is the default target.
 FROM zabra

@@ -157,13 +157,13 @@ async function buildOriginal(name: string, dirs: readonly string[]): Promise<str
 }
 
 /** Builds a variant of the image from the last stages of deploy/Dockerfile, which start from the image. */
-async function buildVariant(target: string, tag = target, ...options: readonly string[]): Promise<string> {
-  const context = join(tempDir, `variant-${tag}`);
+async function buildVariant(target: string): Promise<string> {
+  const context = join(tempDir, `variant-${target}`);
   mkdirSync(context);
   const dockerfile = readFileSync(join(repoRoot, "deploy/Dockerfile"), "utf8");
   writeFileSync(join(context, "Dockerfile"), dockerfile.slice(dockerfile.indexOf("FROM zabra AS ")));
-  const name = `localhost/zabra-variant:${tag}`;
-  await podman("build", "--pull-never", `--target=${target}`, `--tag=${name}`, ...options, context);
+  const name = `localhost/zabra-variant:${target}`;
+  await podman("build", "--pull-never", `--target=${target}`, `--tag=${name}`, context);
   return name;
 }
 
@@ -225,7 +225,7 @@ async function checkComposeSwaps(): Promise<void> {
     [
       "wurstmeister 3.4.6",
       await buildOriginal("wurstmeister-old", ["/opt/zookeeper-3.4.6/data"]),
-      await buildVariant("wurstmeister", "old", "--build-arg=ZOOKEEPER_VERSION=3.4.6"),
+      await buildVariant("wurstmeister-3.4.6"),
       {},
       [],
     ],
