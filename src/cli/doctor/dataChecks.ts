@@ -1,5 +1,6 @@
 import { existsSync, statSync } from "node:fs";
-import { formatHex } from "../../../protocol/zxidAndHex.ts";
+import { basename } from "node:path";
+import { formatHex, getCounter } from "../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../core/jvm/strings.ts";
 import { isCorruptionError } from "../../core/storage/errors.ts";
 import { parseSnapshotName } from "../../core/storage/fileNames.ts";
@@ -423,9 +424,6 @@ const requiredSnapshotTemplate: FindingTemplate = {
   next: "look for an intact copy of the file first, because it may allow the server to start without data loss",
 };
 
-/** Matches the reasons for rejecting a snapshot that ends early, with or without compression. */
-const incompleteSnapshotPattern = /: (the file (is empty|[^:]*is truncated)[^:]*|unexpected end of file)$/;
-
 /**
  * Finding template for an incomplete snapshot that startup does not need. ZooKeeper writes a snapshot under
  * its final name, so it leaves such a file whenever it is killed during a snapshot.
@@ -435,6 +433,25 @@ const incompleteSnapshotTemplate: FindingTemplate = {
   weight: "note",
   next: "none if ZooKeeper was stopped while it wrote this snapshot; otherwise, check the disk",
 };
+
+/**
+ * Finding template for a skipped snapshot from the start of an epoch. No log contains its zxid, so only a
+ * later digest can show that the logs cover it.
+ */
+const epochSnapshotTemplate: FindingTemplate = {
+  ...warningTemplates.DAMAGED_SNAPSHOT,
+  loss:
+    "none if the logs have digests (ZooKeeper 3.6 or later, with digest.enabled); otherwise unknown, because " +
+    "the snapshot may have come from a leader",
+  next: "check the disk, and compare the znodes with another member before using this directory",
+};
+
+function selectSkippedSnapshotTemplate(file: string, dryRun: DryRunResult): FindingTemplate {
+  if (getCounter(parseSnapshotName(basename(file))?.zxid ?? 0n) === 0) return epochSnapshotTemplate;
+  return dryRun.truncatedSnapshots.includes(file)
+    ? incompleteSnapshotTemplate
+    : warningTemplates.DAMAGED_SNAPSHOT;
+}
 
 const possibleGapLossMessage =
   "unknown, because a torn log is followed by a new epoch and no digest confirms that the log is " +
@@ -456,8 +473,7 @@ export function warningsToFindings(dryRun: DryRunResult, isRunning: boolean): Fi
       if (startupError !== null && code === "DAMAGED_SNAPSHOT") {
         if (startupError instanceof ZabraError && startupError.file === file) return [];
         template = requiredSnapshotTemplate;
-      } else if (code === "DAMAGED_SNAPSHOT" && incompleteSnapshotPattern.test(message))
-        template = incompleteSnapshotTemplate;
+      } else if (code === "DAMAGED_SNAPSHOT") template = selectSkippedSnapshotTemplate(file ?? "", dryRun);
       return [{ kind: "disk", weight: "note", loss: "none detected", next: null, ...template, cause }];
     },
   );

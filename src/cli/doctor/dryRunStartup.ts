@@ -2,6 +2,7 @@ import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { TreeLoader } from "../../core/requests/maintenance/treeAndSessionRecovery.ts";
 import { loadEpochs } from "../../core/storage/epochFiles.ts";
 import type { DirectoryEntry, FileHandle, FileSystem } from "../../core/storage/fileSystem.ts";
+import { inspectSnapshot } from "../../core/storage/snapshotFormat.ts";
 import { recover } from "../../core/storage/startupRecovery.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import type { Tree } from "../../core/tree/tree.ts";
@@ -86,11 +87,30 @@ const maxWarnings = 20;
 /** A startup warning, with its details if available. */
 type DryRunWarning = Partial<StartupWarning> & { readonly message: string };
 
+/** Returns the skipped snapshots that end early. That cannot be seen from the end of a compressed file. */
+async function findTruncatedSnapshots(fs: FileSystem, warnings: readonly DryRunWarning[]): Promise<string[]> {
+  const paths: string[] = [];
+  for (const { code, file: path } of warnings) {
+    if (code !== "DAMAGED_SNAPSHOT" || path === undefined) continue;
+    // A running server can purge the file.
+    const file = await fs.open(path, "r").catch(() => null);
+    if (file === null) continue;
+    try {
+      if ((await inspectSnapshot(file)).isTruncated) paths.push(path);
+    } finally {
+      await file.close();
+    }
+  }
+  return paths;
+}
+
 /** The result of a startup dry run. */
 export interface DryRunResult {
   /** The error that prevents startup, or null if the server would start. */
   readonly error: Error | null;
   readonly warnings: readonly DryRunWarning[];
+  /** The paths of the truncated snapshots that a successful startup skips. */
+  readonly truncatedSnapshots: readonly string[];
   readonly tree: Tree;
   /** The last zxid, or -1 for a member that has no data and must sync from a leader. */
   readonly lastZxid: bigint;
@@ -155,6 +175,7 @@ export async function dryRunStartup(
   return {
     error: startupError,
     warnings,
+    truncatedSnapshots: startupError === null ? await findTruncatedSnapshots(fs, warnings) : [],
     tree,
     lastZxid,
     snapshotZxid,

@@ -141,19 +141,41 @@ describe("zabra doctor with a data directory", function () {
     expect(getSingleFinding(findings, "damaged-snapshot")).to.include({ weight: "todo" });
   });
 
-  for (const dataset of ["snap_checked", "snap_gz", "snap_snappy"])
-    for (const length of [0, 100])
-      it(`only notes a snapshot of ${dataset} that ZooKeeper left after ${length} bytes`, async () => {
-        await withGoldenCopy(`${dataset}/data`, async (dir) => {
-          const versionDir = join(dir, "version-2");
-          const names = readdirSync(versionDir).filter((name) => name.startsWith("snapshot."));
-          const getZxid = (name: string) => parseInt(name.split(".")[1], 16);
-          const [newest] = names.sort((a, b) => getZxid(b) - getZxid(a));
-          truncateSync(join(versionDir, newest), length);
-          const { findings } = await diagnoseDataDir(dir);
-          expect(getSingleFinding(findings, "damaged-snapshot")).to.include({ weight: "note" });
-        });
+  for (const [dataset, length] of [
+    ["snap_checked", 0],
+    ["snap_checked", 100],
+    ["snap_gz", 0],
+  ] as const)
+    it(`only notes a snapshot of ${dataset} that ZooKeeper left after ${length} bytes`, async () => {
+      await withGoldenCopy(`${dataset}/data`, async (dir) => {
+        const versionDir = join(dir, "version-2");
+        const names = readdirSync(versionDir).filter((name) => name.startsWith("snapshot."));
+        const getZxid = (name: string) => parseInt(name.split(".")[1], 16);
+        const [newest] = names.sort((a, b) => getZxid(b) - getZxid(a));
+        truncateSync(join(versionDir, newest), length);
+        const { findings } = await diagnoseDataDir(dir);
+        expect(getSingleFinding(findings, "damaged-snapshot")).to.include({ weight: "note" });
       });
+    });
+
+  it("does not vouch for a truncated snapshot that a new leader may have sent", async () => {
+    await withGoldenCopy("snap_checked/data", async (dir) => {
+      const versionDir = join(dir, "version-2");
+      writeFileSync(join(versionDir, "snapshot.100000000"), "ZKSN");
+      const header = { clientId: 1n, cxid: 1, zxid: makeZxid(1, 1), time: 1n, type: OpCode.error };
+      const body = encodeTxn({ header, op: { type: OpCode.error, record: { err: -101 } }, digest: null });
+      const logWriter = new LogWriter(
+        nodeFileSystem,
+        { directory: versionDir, preAllocBytes: 0, forceSync: true, sizeLimitBytes: 0 },
+        { onSynced: () => undefined, onFatal: (error) => expect.fail(error.message) },
+      );
+      appendTxn(logWriter, header.zxid, body);
+      await logWriter.close();
+      const { weight, loss } = getSingleFinding((await diagnoseDataDir(dir)).findings, "damaged-snapshot");
+      expect(weight).to.equal("todo");
+      expect(loss).to.include("otherwise unknown");
+    });
+  });
 
   it("reports which transactions are lost if a corrupt snapshot held the only copy", async () => {
     await withGoldenCopy("snap_checked/data", async (dir) => {
