@@ -69,13 +69,16 @@ CMD ["zkServer.sh", "start-foreground"]
 
 # Variants for --target. Compose reattaches an anonymous volume only if the new image declares the same path.
 FROM zabra AS confluent
-VOLUME ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"]
+ENV ZABRA_IMAGE_VARIANT=confluent
+VOLUME ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log", "/etc/zookeeper/secrets"]
 
 FROM zabra AS wurstmeister
-VOLUME ["/opt/zookeeper-3.4.13/data"]
+ENV ZABRA_IMAGE_VARIANT=wurstmeister
+VOLUME ["/opt/zookeeper-3.4.13/conf", "/opt/zookeeper-3.4.13/data"]
 
 FROM zabra AS wurstmeister-3.4.6
-VOLUME ["/opt/zookeeper-3.4.6/data"]
+ENV ZABRA_IMAGE_VARIANT=wurstmeister-3.4.6
+VOLUME ["/opt/zookeeper-3.4.6/conf", "/opt/zookeeper-3.4.6/data"]
 
 # The last stage is the default target.
 FROM zabra

@@ -38,6 +38,7 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
   "docs/client/worker-service.md": { checks: ["test/client-library/workerService.test.ts"] },
   "docs/configuration.md": manualCheck,
   "docs/console.md": manualCheck,
+  "docs/containers.md": { checks: ["compat/deployments/containers/installExamples.ts"] },
   "docs/deploying.md": {
     checks: [
       "compat/deployments/deploy/manual.ts",

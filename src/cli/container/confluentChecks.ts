@@ -6,11 +6,15 @@ import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
 import type { Variables } from "./variables.ts";
 
 const reattachHint =
-  "Compose reattaches the anonymous volumes of Confluent's image only if the edit that changes `image:` also " +
-  "adds `volumes: [/var/lib/zookeeper/data, /var/lib/zookeeper/log]`, apart from paths that you already " +
-  "mount. If the old container is already replaced, find its volumes with " +
+  "Compose reattaches the anonymous volumes of Confluent's image only if the old container still exists, and " +
+  "the new image is the variant zabra:confluent or the same edit adds " +
+  "`volumes: [/var/lib/zookeeper/data, /var/lib/zookeeper/log]`, apart from paths that you already " +
+  "mount. If the old container is already removed or replaced, find its volumes with " +
   "`docker volume ls --filter dangling=true`, mount them at those paths, and recreate this container with " +
   "`docker compose up -d --renew-anon-volumes` and the name of its service";
+
+/** The file in Confluent's data directory that shows that Zabra has used the separate log directory. */
+export const logsInLogDirMarker = "logsInLogDir";
 
 /** Throws if the user supplied the template from which Confluent's image generates its configuration. */
 export function assertNoTemplate({ root }: ContainerFiles): void {
@@ -35,7 +39,7 @@ export function checkConfluentLogs(
   // Confluent's image does not read ZOO_DATA_DIR, so that variable was set for Zabra.
   if (image !== "Confluent" || variables.peek("ZOO_DATA_DIR") === dataDir) return [];
   const hasLogDir = dataDir !== dataLogDir;
-  const marker = join(dataDir, hasLogDir ? "logsInLogDir" : "logsInDataDir");
+  const marker = join(dataDir, hasLogDir ? logsInLogDirMarker : "logsInDataDir");
   if (existsSync(marker)) {
     if (hasLogDir && hasSnapshots(dataDir) && !wasUsed(dataLogDir))
       variables.warnings.push(

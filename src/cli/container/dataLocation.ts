@@ -210,7 +210,8 @@ export function selectLocation(candidates: readonly DataLocation[], warnings: st
     throw new ZabraError(
       `${location.dataDir} and ${rival.dataDir} are the same directory, but both ${location.dataLogDir} and ` +
         `${rival.dataLogDir} contain transaction logs`,
-      "back up both, and then remove the mounts of the image that did not run last. Zabra 0.1.0 wrote to /data and /datalog",
+      "back up both, and then rename version-2 in the log directory of the image that did not run last, or " +
+        "remove that image's mounts. Zabra 0.1.0 wrote to /data and /datalog",
     );
   for (const { image, dataDir } of candidates)
     if (image !== "official" && !hasData(dataDir) && resolve(dataDir) !== resolve(location.dataDir))

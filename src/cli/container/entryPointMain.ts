@@ -24,9 +24,10 @@ const startScript =
 function prepareContainer(command: readonly string[]): string[] {
   // The command can export more variables before it calls the start script.
   if (command.some((arg) => startScript.test(arg))) return [];
+  const isVariant = process.env["ZABRA_IMAGE_VARIANT"] !== undefined;
   const plan = planStart(
     process.env,
-    parseMountInfo(readOptionalFile("/proc/self/mountinfo") ?? ""),
+    parseMountInfo(readOptionalFile("/proc/self/mountinfo") ?? "", isVariant),
     command[0] === "zkServer.sh",
   );
   for (const warning of plan.warnings) process.stderr.write(`warning: ${warning}\n`);

@@ -8,9 +8,11 @@ export interface ContainerFiles {
   readonly mountPoints: readonly string[];
   /** The paths of the anonymous volumes that the runtime created for the image's VOLUME instruction. */
   readonly anonymousVolumes: readonly string[];
+  /** In a variant of the image, the `mountPoints` that are anonymous volumes. */
+  readonly variantVolumes?: readonly string[];
 }
 
-/** The volumes of the default image. The user requests any other volume, if only by choosing a variant. */
+/** The volumes that deploy/Dockerfile declares for the default image. */
 const imageVolumes = new Set(["/data", "/datalog", "/logs"]);
 
 /**
@@ -20,7 +22,7 @@ const imageVolumes = new Set(["/data", "/datalog", "/logs"]);
 const anonymousSource = /\/[0-9a-f]{64}\/_data$|\/(volumes|mounts)\/[0-9a-f]{64}$/;
 
 /** Parses /proc/self/mountinfo. Later mounts hide earlier mounts at the same path. */
-export function parseMountInfo(text: string): ContainerFiles {
+export function parseMountInfo(text: string, isVariant = false): ContainerFiles {
   const sourceByPath = new Map(
     text.split("\n").flatMap((line) => {
       const fields = line.split(" ");
@@ -31,7 +33,11 @@ export function parseMountInfo(text: string): ContainerFiles {
     [...sourceByPath].flatMap(([path, source]) =>
       (imageVolumes.has(path) && anonymousSource.test(source)) === isAnonymous ? [path] : [],
     );
-  return { root: "/", mountPoints: listPaths(false), anonymousVolumes: listPaths(true) };
+  const mountPoints = listPaths(false);
+  const variantVolumes = mountPoints.filter(
+    (path) => isVariant && anonymousSource.test(sourceByPath.get(path) ?? ""),
+  );
+  return { root: "/", mountPoints, anonymousVolumes: listPaths(true), variantVolumes };
 }
 
 export const isWithin = (path: string, dir: string): boolean => `${path}/`.startsWith(`${dir}/`);

@@ -44,6 +44,7 @@ import { buildImageFlags, getWhitelistOption, readLogLevel, selectOptionVariable
 import { defaultsByImage, officialSettings, type ImageName } from "./settingTables.ts";
 import { reportUnknownVariables } from "./unknownVariables.ts";
 import { Variables } from "./variables.ts";
+import { omitEmptyVariantVolumes } from "./variants.ts";
 import {
   collectValues,
   completeClientPort,
@@ -104,14 +105,12 @@ const bitnamiUser = { uid: 1001, gid: 0 };
  *
  * @param isServerCommand False if another command runs first, which can still create files.
  */
-export function planStart(
-  env: Environment,
-  containerFiles: ContainerFiles,
-  isServerCommand = true,
-): StartPlan {
-  assertNoTemplate(containerFiles);
-  const container = inspectContainer(new Variables(env), containerFiles);
-  const { variables, images, list, location, configFile, isWurstmeister } = container;
+export function planStart(env: Environment, mountedFiles: ContainerFiles, isServerCommand = true): StartPlan {
+  assertNoTemplate(mountedFiles);
+  const variables = new Variables(env);
+  const containerFiles = omitEmptyVariantVolumes(mountedFiles, variables.warnings);
+  const container = inspectContainer(variables, containerFiles);
+  const { images, list, location, configFile, isWurstmeister } = container;
   const scripts = container.scripts.map(({ text }) => text);
   const isTranslated = configFile === null && container.addressTemplate === undefined;
   const markers = isTranslated ? discardForeignPorts(containerFiles, variables, images, location) : [];
@@ -180,8 +179,8 @@ function listNotes(
   return [
     "starting with an empty tree. If this service used wurstmeister's image before, its data is in an " +
       "anonymous volume, even if /data was mounted. To serve that data, find the volume with " +
-      "`docker volume ls --filter dangling=true`, mount it at /opt/zookeeper-3.4.13/data, and remove what this start " +
-      "writes to /data/version-2 and /datalog/version-2",
+      "`docker volume ls --filter dangling=true`, mount it at /opt/zookeeper-3.4.13/data (or the path of your " +
+      "version), and remove what this start writes to /data/version-2 and /datalog/version-2",
   ];
 }
 

@@ -69,8 +69,8 @@ function describeContainerDataLoss(mount: Mount | null): string | null {
     return "is an emptyDir, which is deleted with its pod: take a backup, then switch to a PersistentVolumeClaim";
   if (/\/volumes\/[0-9a-f]{64}\/_data\b/.test(root))
     return (
-      "is an anonymous volume, which a new container will not reuse: use a named volume, such as -v " +
-      `zookeeper:${mountPoint}`
+      "is an anonymous volume, which is detached when this container is removed: use a named volume, such as " +
+      `-v zookeeper:${mountPoint}, and first copy any data that you need into it`
     );
   return type === "overlay" && /\bupperdir=[^,]*\/(docker|containerd|containers)\//.test(options)
     ? "will be deleted with this container: take a backup, then mount a volume at that path"

@@ -53,6 +53,8 @@ describe("the container's mount table", () => {
     );
     const files = parseMountInfo(lines.join("\n"));
     expect([files.anonymousVolumes, files.mountPoints]).to.deep.equal([imageVolumes, confluentDirs]);
+    expect(files.variantVolumes).to.deep.equal([]);
+    expect(parseMountInfo(lines.join("\n"), true).variantVolumes).to.deep.equal(confluentDirs);
   });
 
   for (const [source, isAnonymous] of [
@@ -75,6 +77,7 @@ describe("the container's mount table", () => {
 describe("the container start plan", () => {
   let root = "";
   let mountPoints: string[] = [];
+  let variantVolumes: string[] = [];
 
   before(function () {
     skipUnless(this, "linux");
@@ -82,13 +85,15 @@ describe("the container start plan", () => {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), "zabra-container-"));
     mountPoints = [];
+    variantVolumes = [];
     for (const dir of imageVolumes) mkdirSync(join(root, dir), { recursive: true });
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
   function getFiles(): ContainerFiles {
     const volumes = imageVolumes.map((dir) => join(root, dir));
-    return { root, mountPoints, anonymousVolumes: volumes.filter((dir) => !mountPoints.includes(dir)) };
+    const anonymousVolumes = volumes.filter((dir) => !mountPoints.includes(dir));
+    return { root, mountPoints, anonymousVolumes, variantVolumes };
   }
 
   function write(path: string, contents: string | Buffer = ""): string {
@@ -121,6 +126,57 @@ describe("the container start plan", () => {
   function getDirs({ getValue }: Started): (string | undefined)[] {
     return [getValue("dataDir"), getValue("dataLogDir")];
   }
+
+  describe("in a variant of the image", () => {
+    const wurstmeisterDirs = ["/opt/zookeeper-3.4.13/conf", "/opt/zookeeper-3.4.13/data"];
+
+    function declare(...dirs: readonly string[]): void {
+      mount(...dirs);
+      variantVolumes.push(...dirs.map((dir) => join(root, dir)));
+    }
+
+    it("serves the data in reattached volumes", () => {
+      declare(...confluentDirs);
+      writeData(confluentDirs[0], confluentDirs[1]);
+      expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
+    });
+
+    it("prefers the user's volumes to its own empty ones", () => {
+      declare(...confluentDirs);
+      mount("/data", "/datalog");
+      expect(getDirs(start(confluent))).to.deep.equal(["/data", "/datalog"]);
+    });
+
+    it("starts with a warning after a log volume that it has used is dropped", () => {
+      mount(confluentDirs[0]);
+      declare(confluentDirs[1]);
+      writeData(confluentDirs[0], confluentDirs[1]);
+      start(confluent);
+      rmSync(join(root, confluentDirs[1], "version-2"), { recursive: true });
+      expect(start(confluent).plan.warnings.join()).to.include("writes since the last snapshot are missing");
+    });
+
+    it("warns if its empty volumes hide a part of the user's volume", () => {
+      mount("/var/lib/zookeeper");
+      declare(...confluentDirs);
+      expect(start(confluent).plan.warnings.join()).to.match(/hides that directory.*use the default image/);
+    });
+
+    it("applies the zoo.cfg in a reattached volume", () => {
+      declare(...wurstmeisterDirs);
+      writeData(wurstmeisterDirs[1]);
+      write(
+        `${wurstmeisterDirs[0]}/zoo.cfg`,
+        `dataDir=${join(root, wurstmeisterDirs[1])}\nclientPort=2190\n`,
+      );
+      expect(start({}).getValue("clientPort")).to.equal("2190");
+    });
+
+    it("says where the old data is if no volume was reattached", () => {
+      declare(...wurstmeisterDirs);
+      expect(start({}).plan.notes.join()).to.include("docker volume ls");
+    });
+  });
 
   it("maps variables only to settings that the server knows", () => {
     const tables = [officialSettings, confluentSettings, bitnamiSettings, bitnamiFlags];

@@ -1,0 +1,30 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { logsInLogDirMarker } from "./confluentChecks.ts";
+import { listDir } from "./dataLocation.ts";
+import { isWithin, type ContainerFiles } from "./mounts.ts";
+
+/*
+ * A variant of the image declares the volumes of another image, so that Compose reattaches them in a swap.
+ * Apart from those reattached volumes, it behaves like the default image.
+ */
+
+/** Removes a variant's new, empty volumes from the mount points, because the user did not ask for them. */
+export function omitEmptyVariantVolumes(files: ContainerFiles, warnings: string[]): ContainerFiles {
+  const { root, mountPoints, variantVolumes = [] } = files;
+  // After `docker compose down`, a new log volume replaces the one that the data directory was used with.
+  const usesLogDir = existsSync(join(root, "var/lib/zookeeper/data", logsInLogDirMarker));
+  const emptyDirs = variantVolumes.filter(
+    (dir) => listDir(dir).length === 0 && !(usesLogDir && dir === join(root, "var/lib/zookeeper/log")),
+  );
+  for (const dir of emptyDirs) {
+    const parent = mountPoints.find((path) => path !== root && path !== dir && isWithin(dir, path));
+    if (parent !== undefined)
+      warnings.push(
+        `this variant of the image mounts an empty anonymous volume at ${dir}, which hides that directory of ` +
+          `your volume at ${parent}. If Zabra has stored data in your volume, or is to store it there, use the ` +
+          "default image",
+      );
+  }
+  return { ...files, mountPoints: mountPoints.filter((path) => !emptyDirs.includes(path)) };
+}
