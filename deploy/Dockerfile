@@ -28,7 +28,8 @@ RUN userdel --remove node \
  && groupadd --gid 1000 zookeeper \
  && useradd --uid 1000 --gid zookeeper --no-create-home --home-dir / zookeeper \
  && install --directory --owner=zookeeper --group=0 --mode=775 /conf /data /datalog /logs \
-    /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log /etc/kafka /opt/zookeeper-3.4.13/data \
+    /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log /etc/kafka /etc/zookeeper/secrets \
+    /opt/zookeeper-3.4.13/data \
  && install --directory --owner=1001 --group=0 --mode=775 /bitnami /bitnami/zookeeper /bitnami/zookeeper/data
 # Docker copies this file into a new volume, which distinguishes it from a volume that Confluent's image has used.
 RUN touch /var/lib/zookeeper/.zabra

@@ -75,16 +75,37 @@ function findDroppedKey(chosen: ConfigFile, ignored: ConfigFile): string | undef
   })?.[0];
 }
 
+/** The settings in the zoo.cfg of wurstmeister's image, apart from `dataDir`. */
+const wurstmeisterValues = new Map([
+  ["tickTime", "2000"],
+  ["initLimit", "10"],
+  ["syncLimit", "5"],
+  ["clientPort", "2181"],
+  ["autopurge.snapRetainCount", "3"],
+  ["autopurge.purgeInterval", "1"],
+]);
+
+/** Returns true for the unedited file that wurstmeister's image copies into its configuration volume. */
+function isImageDefault({ mountPoints }: ContainerFiles, { image, path, valueByKey }: ConfigFile): boolean {
+  if (image !== "wurstmeister" || mountPoints.includes(path)) return false;
+  const dataDir = join(dirname(path), "../data");
+  return (
+    valueByKey.has("dataDir") &&
+    [...valueByKey].every(
+      ([key, value]) => value === (key === "dataDir" ? dataDir : wurstmeisterValues.get(key)),
+    )
+  );
+}
+
 /** Returns the zoo.cfg that the user supplied, or null. The file in `confDir` takes precedence. */
 export function findConfigFile(
   files: ContainerFiles,
   confDir: string,
   warnings: string[],
 ): ConfigFile | null {
-  const [chosen = null, ...others] = findSuppliedFiles(files, confDir, "zoo.cfg").map((file): ConfigFile => ({
-    ...file,
-    valueByKey: parseValues(file.text),
-  }));
+  const [chosen = null, ...others] = findSuppliedFiles(files, confDir, "zoo.cfg")
+    .map((file): ConfigFile => ({ ...file, valueByKey: parseValues(file.text) }))
+    .filter((file) => !isImageDefault(files, file));
   for (const other of others) {
     const { path, text } = other;
     if (chosen === null || path === chosen.path || text === chosen.text) continue;

@@ -67,10 +67,11 @@ export function warnAboutAnonymousVolumes(
   hasConfluentVariables: boolean,
   warnings: string[],
 ): void {
-  const { root, mountPoints } = files;
+  const { root, mountPoints, variantVolumes = [] } = files;
   const baseDir = join(root, "var/lib/zookeeper");
   const names = listDir(baseDir).filter((name) => name !== "lost+found");
-  const isEmptyMountPoint = (dir: string): boolean => !mountPoints.includes(dir) && listDir(dir).length === 0;
+  const isEmptyMountPoint = (dir: string): boolean =>
+    ![...mountPoints, ...variantVolumes].includes(dir) && listDir(dir).length === 0;
   if (
     mountPoints.includes(baseDir) &&
     names.toSorted().join() === "data,log" &&

@@ -222,7 +222,7 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
     location = selectLocation(usable === null ? candidates : [usable, ...candidates], variables.warnings);
     if (configured !== null && usable === null && configured.dataDir !== location.dataDir)
       variables.warnings.push(
-        `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume`,
+        `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume that you mounted`,
       );
     if (!hasData(location.dataDir) && !hasLogs(location.dataLogDir))
       warnAboutAnonymousVolumes(files, location, images.includes("Confluent"), variables.warnings);

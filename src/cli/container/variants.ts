@@ -17,12 +17,12 @@ export function omitEmptyVariantVolumes(files: ContainerFiles, warnings: string[
   const emptyDirs = variantVolumes.filter(
     (dir) => listDir(dir).length === 0 && !(usesLogDir && dir === join(root, "var/lib/zookeeper/log")),
   );
-  for (const dir of emptyDirs) {
+  for (const dir of variantVolumes) {
     const parent = mountPoints.find((path) => path !== root && path !== dir && isWithin(dir, path));
     if (parent !== undefined)
       warnings.push(
-        `this variant of the image mounts an empty anonymous volume at ${dir}, which hides that directory of ` +
-          `your volume at ${parent}. If Zabra has stored data in your volume, or is to store it there, use the ` +
+        `this variant of the image mounts an anonymous volume at ${dir}, which hides that directory of ` +
+          `your volume at ${parent}. If the data that you want to serve is in your volume, use the ` +
           "default image",
       );
   }

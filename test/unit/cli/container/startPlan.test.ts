@@ -172,6 +172,27 @@ describe("the container start plan", () => {
       expect(start({}).getValue("clientPort")).to.equal("2190");
     });
 
+    it("applies the variables if the reattached zoo.cfg is unedited", () => {
+      declare(...wurstmeisterDirs);
+      writeData(wurstmeisterDirs[1]);
+      const lines = [
+        "tickTime=2000",
+        "initLimit=10",
+        "syncLimit=5",
+        "clientPort=2181",
+        "autopurge.purgeInterval=1",
+      ];
+      write(
+        `${wurstmeisterDirs[0]}/zoo.cfg`,
+        [...lines, `dataDir=${join(root, wurstmeisterDirs[1])}`].join("\n"),
+      );
+      const { getValue } = start({ ZOO_CFG_EXTRA: "maxCnxns=7" });
+      expect([getValue("maxCnxns"), getValue("dataDir")]).to.deep.equal(["7", wurstmeisterDirs[1]]);
+      expect(() => start({ ZOO_MY_ID: "1", ZOO_SERVERS: officialList })).to.throw(
+        /data of a standalone server/,
+      );
+    });
+
     it("says where the old data is if no volume was reattached", () => {
       declare(...wurstmeisterDirs);
       expect(start({}).plan.notes.join()).to.include("docker volume ls");
