@@ -85,15 +85,15 @@ const wurstmeisterValues = new Map([
   ["autopurge.purgeInterval", "1"],
 ]);
 
-/** Returns true for the unedited file that wurstmeister's image copies into its configuration volume. */
-function isImageDefault({ mountPoints }: ContainerFiles, { image, path, valueByKey }: ConfigFile): boolean {
-  if (image !== "wurstmeister" || mountPoints.includes(path)) return false;
-  const dataDir = join(dirname(path), "../data");
+/** Returns true for the unedited file that wurstmeister's image copies into its anonymous volume. */
+function isImageDefault(
+  { variantVolumes = [], mountPoints }: ContainerFiles,
+  { path, valueByKey }: ConfigFile,
+): boolean {
+  if (!variantVolumes.includes(dirname(path)) || mountPoints.includes(path)) return false;
+  const defaults = [...wurstmeisterValues, ["dataDir", join(dirname(path), "../data")]];
   return (
-    valueByKey.has("dataDir") &&
-    [...valueByKey].every(
-      ([key, value]) => value === (key === "dataDir" ? dataDir : wurstmeisterValues.get(key)),
-    )
+    valueByKey.size === defaults.length && defaults.every(([key, value]) => valueByKey.get(key) === value)
   );
 }
 

@@ -172,25 +172,37 @@ describe("the container start plan", () => {
       expect(start({}).getValue("clientPort")).to.equal("2190");
     });
 
-    it("applies the variables if the reattached zoo.cfg is unedited", () => {
-      declare(...wurstmeisterDirs);
+    function writeWurstmeisterFiles(...extraLines: readonly string[]): void {
       writeData(wurstmeisterDirs[1]);
-      const lines = [
-        "tickTime=2000",
-        "initLimit=10",
-        "syncLimit=5",
-        "clientPort=2181",
-        "autopurge.purgeInterval=1",
-      ];
+      const lines = ["tickTime=2000", "initLimit=10", "syncLimit=5", "clientPort=2181", ...extraLines];
       write(
         `${wurstmeisterDirs[0]}/zoo.cfg`,
         [...lines, `dataDir=${join(root, wurstmeisterDirs[1])}`].join("\n"),
       );
+    }
+    const purgeLines = ["autopurge.snapRetainCount=3", "autopurge.purgeInterval=1"];
+
+    it("applies the variables if the reattached zoo.cfg is unedited", () => {
+      declare(...wurstmeisterDirs);
+      writeWurstmeisterFiles(...purgeLines);
       const { getValue } = start({ ZOO_CFG_EXTRA: "maxCnxns=7" });
       expect([getValue("maxCnxns"), getValue("dataDir")]).to.deep.equal(["7", wurstmeisterDirs[1]]);
       expect(() => start({ ZOO_MY_ID: "1", ZOO_SERVERS: officialList })).to.throw(
         /data of a standalone server/,
       );
+    });
+
+    it("does not purge if the purge settings were removed from the reattached zoo.cfg", () => {
+      declare(...wurstmeisterDirs);
+      writeWurstmeisterFiles();
+      expect(start({}).getValue("autopurge.purgeInterval") ?? "0").to.equal("0");
+    });
+
+    it("applies an unedited zoo.cfg in a directory that the user mounted", () => {
+      mount(wurstmeisterDirs[0]);
+      declare(wurstmeisterDirs[1]);
+      writeWurstmeisterFiles(...purgeLines);
+      expect(start({ ZOO_CFG_EXTRA: "maxCnxns=7" }).getValue("maxCnxns")).not.to.equal("7");
     });
 
     it("says where the old data is if no volume was reattached", () => {
