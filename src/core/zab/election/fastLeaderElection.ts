@@ -609,7 +609,12 @@ export class FastLeaderElection {
     // A server that has lost data must not lead, even if its former followers still vote for it.
     const isEligible = this.#deferredCandidacy === null && !this.#canBeMissingWrites();
     const isCurrentRound = isEligible && vote.electionEpoch === this.#logicalClock;
-    const leaderConfig = this.#memberListGuard.getJoinableConfig(vote.leader, this.#electionState.sid);
+    // This server's own vote must not complete a quorum of the leader's list. The other servers with the local
+    // list would not expect that, and could elect a second leader.
+    const leaderConfig =
+      votes === this.#outOfElectionVotes
+        ? this.#memberListGuard.getJoinableConfig(vote.leader, this.#electionState.sid)
+        : null;
     return [this.#configs.committed, leaderConfig].some(
       (committed) =>
         committed !== null &&

@@ -872,6 +872,14 @@ describe("FastLeaderElection while the member lists differ", () => {
     expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
   });
 
+  it("does not complete the quorum of the leader's list with its own vote", () => {
+    const peer = new TestPeer(1n, { config }).startElection();
+    peer.receive(3n, { leader: 3n }, 0, threeVoterConfig);
+    peer.receive(3n, { leader: 3n, state: PeerState.LEADING }, 0, threeVoterConfig);
+    runUntil(peer, 1000);
+    expect(peer.decisions).to.deep.equal([]);
+  });
+
   it("does not join the leader of a one-voter list", () => {
     const peer = new TestPeer().startElection();
     peer.receive(3n, leading, 0, createMajorityConfig([3n]));
