@@ -194,9 +194,12 @@ export class EpochAgreement {
    * immediately, so a voter that is still LOOKING after a grace period has started another election. The
    * leader steps down if it needs those voters for a quorum, because they will elect another leader
    * (ZOOKEEPER-3109). If the leader already has a quorum, the LOOKING voters can join it.
+   *
+   * A server that votes only in a proposed configuration is ignored. It may be an observer, which is LOOKING
+   * after each refusal by an observer master, and then connects to this leader.
    */
   onVoterLooking(sid: bigint, nowMs: number): void {
-    if (!this.#canStepDownEarly(nowMs)) return;
+    if (!this.#canStepDownEarly(nowMs) || !this.#quorumView.isVoter(sid)) return;
     this.#lookingSids.add(sid);
     const participantSids = this.#getParticipantSids();
     if (this.#quorumView.isQuorum(participantSids)) return;

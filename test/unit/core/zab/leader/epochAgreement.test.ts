@@ -125,6 +125,13 @@ describe("EpochAgreement", () => {
     expect(actions).to.deep.equal([abandonedReason]);
   });
 
+  it("waits for a LOOKING observer that only the proposed configuration needs", () => {
+    const { agreement } = createAgreement([1n, 2n, 3n], [3n, observerSid]);
+    agreement.handleLearnerInfo(1n, 3, true);
+    agreement.onVoterLooking(observerSid, connectGraceMs);
+    expect(agreement.deadlineMs).to.equal(timeoutMs);
+  });
+
   it("gives up early during sync if too few voters remain connected to reach a quorum", () => {
     const { agreement, actions } = createAgreement([1n, 2n, 3n, 4n, 5n]);
     for (const sid of [1n, 2n]) agreement.handleLearnerInfo(sid, 3, true);
