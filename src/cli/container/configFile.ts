@@ -88,9 +88,10 @@ const wurstmeisterValues = new Map([
 /** Returns true for the unedited file that wurstmeister's image copies into its anonymous volume. */
 function isImageDefault(
   { variantVolumes = [], mountPoints }: ContainerFiles,
-  { path, valueByKey }: ConfigFile,
+  { image, path, valueByKey }: ConfigFile,
 ): boolean {
-  if (!variantVolumes.includes(dirname(path)) || mountPoints.includes(path)) return false;
+  if (image !== "wurstmeister" || !variantVolumes.includes(dirname(path)) || mountPoints.includes(path))
+    return false;
   const defaults = [...wurstmeisterValues, ["dataDir", join(dirname(path), "../data")]];
   return (
     valueByKey.size === defaults.length && defaults.every(([key, value]) => valueByKey.get(key) === value)
