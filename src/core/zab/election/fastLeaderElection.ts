@@ -293,7 +293,9 @@ export class FastLeaderElection {
     if (this.#adoptNewerConfig(notification)) return;
     if (this.#reply(sid, notification)) return;
     if (!isPeerState(notification.state)) return;
-    this.#latestLeaderBySid.set(sid, notification.leader);
+    // An observer proposes no leader while it tries the observer masters, which does not withdraw its vote.
+    const isRetrying = notification.leader === noVote && !this.#configs.committed.votingMembers.has(sid);
+    if (this.#isLooking() || !isRetrying) this.#latestLeaderBySid.set(sid, notification.leader);
     if (!this.#isLooking()) {
       if (notification.state === PeerState.LOOKING) this.#earlyVotes.put(sid, notification, nowMs);
       return;
@@ -301,7 +303,11 @@ export class FastLeaderElection {
     if (notification.state === PeerState.LOOKING) this.#deferredCandidacy?.onVoterLooking(sid, notification);
     if (!this.#options.reconfigEnabled)
       this.#memberListGuard.observe(sid, notification, this.#electionState, this.#configs.committed, nowMs);
-    if (this.conflictingVoters.length > 0) this.#isFinalizing = false;
+    // While the lists differ, the votes of an abandoned round must not hide a conflict.
+    const hasLeftRound =
+      notification.electionEpoch > this.#logicalClock && this.#roundVotes.get(sid) !== undefined;
+    const isRoundOver = hasLeftRound && this.#memberListGuard.hasOtherVoters;
+    if (isRoundOver || this.conflictingVoters.length > 0) this.#isFinalizing = false;
     this.#countVote(sid, notification, nowMs);
     if (this.#isLooking() && this.#shouldAbstain()) this.#withdrawVote(nowMs);
     this.#drainSelfNotifications(nowMs);
@@ -323,7 +329,8 @@ export class FastLeaderElection {
     const lostSid = this.#currentVote.leader;
     const { leader } = this.#proposal;
     if (!this.#isFinalizing || !this.#isLooking() || this.#leaderLostMs === -Infinity) return;
-    if (leader === lostSid) return;
+    // A voter with another member list can still hear of a better candidate that this server does not list.
+    if (leader === lostSid || this.#memberListGuard.hasOtherVoters) return;
     for (const sid of getVoters(this.#configs)) {
       const isAwaited = sid !== lostSid && sid !== this.#electionState.sid;
       if (isAwaited && this.#latestLeaderBySid.get(sid) !== leader) return;
@@ -495,10 +502,10 @@ export class FastLeaderElection {
   }
 
   #countVote(sid: bigint, notification: Notification, nowMs: number): void {
-    // A voter that has joined another leader no longer supports the proposal.
-    if (notification.state === PeerState.FOLLOWING && notification.leader !== this.#proposal.leader) {
+    if (this.#withdrawsSupport(notification)) {
       this.#roundVotes.delete(sid);
       this.#isFinalizing &&= this.#roundVotes.hasQuorumFor(this.#toVote(this.#proposal), this.#configs);
+      this.#isFinalizing &&= this.conflictingVoters.length === 0;
     }
     if (this.#isFinalizing) {
       // As in ZooKeeper, a vote that arrives during the finalize wait is ignored unless it carries a better
@@ -520,6 +527,14 @@ export class FastLeaderElection {
         this.#countOutOfElectionVote(sid, notification, notification.state);
         return;
     }
+  }
+
+  /** Returns true if the sender has joined another leader, or proposes a server of its own member list. */
+  #withdrawsSupport({ state, leader, electionEpoch }: Notification): boolean {
+    if (state === PeerState.FOLLOWING) return leader !== this.#proposal.leader;
+    return (
+      this.#memberListGuard.hasOtherVoters && electionEpoch >= this.#logicalClock && !this.#isVoter(leader)
+    );
   }
 
   #countLookingVote(sid: bigint, notification: Notification, nowMs: number): void {
@@ -609,8 +624,8 @@ export class FastLeaderElection {
     // A server that has lost data must not lead, even if its former followers still vote for it.
     const isEligible = this.#deferredCandidacy === null && !this.#canBeMissingWrites();
     const isCurrentRound = isEligible && vote.electionEpoch === this.#logicalClock;
-    // This server's own vote must not complete a quorum of the leader's list. The other servers with the local
-    // list would not expect that, and could elect a second leader.
+    // This server's own vote must not complete a quorum of the leader's list. The other servers with the
+    // local list would not expect that, and could elect a second leader.
     const leaderConfig =
       votes === this.#outOfElectionVotes
         ? this.#memberListGuard.getJoinableConfig(vote.leader, this.#electionState.sid)

@@ -11,6 +11,10 @@ const reportLifetimeMs = 5000;
 interface Report {
   readonly config: ElectionConfig;
   readonly hasLeader: boolean;
+  /** The server that the voter proposes, or the voter itself if that is unknown. */
+  readonly candidate: bigint;
+  /** False if the list differs only in other respects, such as the spelling of an address. */
+  readonly hasOtherVoters: boolean;
   readonly receivedMs: number;
 }
 
@@ -28,17 +32,35 @@ export class MemberListGuard {
     return this.#reportBySid.size > 0;
   }
 
+  /** Whether a voter has reported a list with other voters. */
+  get hasOtherVoters(): boolean {
+    for (const { hasOtherVoters } of this.#reportBySid.values()) if (hasOtherVoters) return true;
+    return false;
+  }
+
   observe(
     sid: bigint,
-    { senderConfig: config, state, peerEpoch }: ReceivedNotification,
-    { currentEpoch }: ElectionState,
+    { senderConfig: config, state, leader, peerEpoch }: ReceivedNotification,
+    { sid: localSid, currentEpoch }: ElectionState,
     localConfig: ElectionConfig,
     nowMs: number,
   ): void {
     // A voter in an older epoch has been superseded, and must not hold up the ensemble with an outdated list.
-    if (config === null || config.text === localConfig.text || peerEpoch < currentEpoch)
+    if (config === null || config.text === localConfig.text || peerEpoch < currentEpoch) {
       this.#reportBySid.delete(sid);
-    else this.#reportBySid.set(sid, { config, hasLeader: state !== PeerState.LOOKING, receivedMs: nowMs });
+      return;
+    }
+    const voters = config.votingMembers;
+    const localVoters = localConfig.votingMembers;
+    this.#reportBySid.set(sid, {
+      config,
+      hasLeader: state !== PeerState.LOOKING,
+      // A voter that does not list this server replies with the result of its previous election.
+      candidate: voters.has(localSid) ? leader : sid,
+      hasOtherVoters:
+        voters.size !== localVoters.size || [...voters].some((voter) => !localVoters.has(voter)),
+      receivedMs: nowMs,
+    });
   }
 
   expireReports(nowMs: number): void {
@@ -52,9 +74,10 @@ export class MemberListGuard {
 
   /** Returns the voters that have a leader, or are about to elect one, without any of `supporterSids`. */
   findConflictingVoters(supporterSids: ReadonlySet<bigint>): bigint[] {
-    return Array.from(this.#reportBySid).flatMap(([sid, { config, hasLeader }]) => {
-      // A leader may have followers that this server cannot reach, or does not even list.
-      const sids = Array.from(hasLeader ? config.votingMembers : this.#reportBySid.keys());
+    return Array.from(this.#reportBySid).flatMap(([sid, { config, candidate, hasLeader }]) => {
+      // A leader may have followers that this server cannot reach, or does not even list. A candidate may be
+      // unlisted too.
+      const sids = hasLeader ? [...config.votingMembers] : [...this.#reportBySid.keys(), candidate];
       return config.containsQuorum(new Set(sids.filter((voter) => !supporterSids.has(voter)))) ? [sid] : [];
     });
   }

@@ -211,6 +211,20 @@ describe("FastLeaderElection", () => {
     expect(peer.election.hasQuorumSupport).to.equal(false);
   });
 
+  it("keeps the support of a needed observer that starts another election", () => {
+    const peer = new TestPeer();
+    const state = { sid: 2n, isParticipant: true, currentEpoch: 1n, lastLoggedZxid: 5n, dataLoss: null };
+    peer.election.startElection(
+      state,
+      { committed: threeVoterConfig, lastSeen: createMajorityConfig([2n, 4n], 9n) },
+      0,
+    );
+    for (const sid of [1n, 4n]) peer.receive(sid, { leader: 2n });
+    peer.election.tick(200);
+    peer.receive(4n, { leader: noVote, zxid: noVote, peerEpoch: noVote, electionEpoch: 2n }, 201);
+    expect([peer.decisions, peer.election.hasQuorumSupport]).to.deep.equal([[[PeerState.LEADING, 2n]], true]);
+  });
+
   it("loses quorum support if a voter starts a new round during the finalize wait", () => {
     const peer = new TestPeer().startElection();
     peer.receive(1n, { leader: 2n });
@@ -876,6 +890,55 @@ describe("FastLeaderElection while the member lists differ", () => {
     const peer = new TestPeer(1n, { config }).startElection();
     peer.receive(3n, { leader: 3n }, 0, threeVoterConfig);
     peer.receive(3n, { leader: 3n, state: PeerState.LEADING }, 0, threeVoterConfig);
+    runUntil(peer, 1000);
+    expect(peer.decisions).to.deep.equal([]);
+  });
+
+  it("waits for a LOOKING voter that has a quorum with an unlisted candidate", () => {
+    const peer = new TestPeer(1n, { config: createMajorityConfig([1n, 2n, 4n]) }).startElection();
+    peer.receive(4n, { leader: 4n }, 0, createMajorityConfig([1n, 2n, 4n]));
+    peer.receive(2n, { leader: 3n }, 0, threeVoterConfig);
+    runUntil(peer, 1000);
+    expect([peer.decisions, peer.election.conflictingVoters]).to.deep.equal([[], [2n]]);
+  });
+
+  it("does not lead with the vote of a server that has moved on to an unlisted candidate", () => {
+    const peer = new TestPeer(3n).startElection();
+    peer.receive(2n, { leader: 3n }, 0, config);
+    peer.receive(2n, { leader: 4n }, 10, config);
+    runUntil(peer, 1000);
+    expect(peer.decisions).to.deep.equal([]);
+  });
+
+  it("does not count the votes of a round that the voters with the other list have left", () => {
+    const leader = new TestPeer(3n, { config }).startElection();
+    for (const sid of [1n, 2n]) leader.receive(sid, { leader: 3n }, 0, threeVoterConfig);
+    for (const sid of [4n, 5n]) leader.receive(sid, { leader: 3n }, 0, config);
+    for (const sid of [1n, 2n]) leader.receive(sid, { leader: 2n, electionEpoch: 2n }, 10, threeVoterConfig);
+    runUntil(leader, 1000);
+    expect(leader.decisions).to.deep.equal([]);
+  });
+
+  it("does not mistake the previous leader in a reply to an unlisted server for a candidate", () => {
+    const peer = new TestPeer(5n, { config }).startElection();
+    for (const sid of [3n, 4n]) peer.receive(sid, { leader: 5n }, 0, config);
+    peer.receive(1n, { leader: 2n }, 0, threeVoterConfig);
+    runUntil(peer, 1000);
+    expect(peer.decisions).to.deep.equal([[PeerState.LEADING, 5n]]);
+  });
+
+  it("is not delayed by the later round of a voter whose vote does not count", () => {
+    const peer = startWithNewQuorum();
+    peer.receive(2n, { zxid: -1n, electionEpoch: 5n }, 10, threeVoterConfig);
+    runUntil(peer, 210);
+    expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 5n]]);
+  });
+
+  it("stops finalizing if a supporter rejoins a leader with a disjoint quorum", () => {
+    const peer = new TestPeer().startElection();
+    peer.receive(1n, { leader: 2n }, 0, threeVoterConfig);
+    peer.receive(3n, { leader: 2n }, 0, config);
+    peer.receive(3n, { state: PeerState.FOLLOWING, leader: 5n, zxid: 4n, electionEpoch: 0n }, 10, config);
     runUntil(peer, 1000);
     expect(peer.decisions).to.deep.equal([]);
   });
