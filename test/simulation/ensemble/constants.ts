@@ -78,6 +78,9 @@ const catchUpConstants: ConstantOverrides = new Map([
  */
 export const maxZxidCounterKey = "requests/pipeline/writePipeline.ts:maxZxidCounter";
 
+/** Key of the limit on the bytes that a synchronizing learner passes to its disk at once. */
+export const syncQueueKey = "zab/learner/syncWithLeader.ts:maxQueuedBytes";
+
 /**
  * Overrides for the core's constants, keyed by `<file>:<name>`. Unlisted constants keep their original
  * values.

@@ -7,7 +7,7 @@ import { OperatorClient } from "./clients/operatorClient.ts";
 import { SimulatedClient } from "./clients/simulatedClient.ts";
 import { ClientTransport } from "./clients/transport.ts";
 import { Cluster, createInitialConfig } from "./cluster.ts";
-import { applyConstants, maxZxidCounterKey } from "./constants.ts";
+import { applyConstants, maxZxidCounterKey, syncQueueKey } from "./constants.ts";
 import { DataFaultInjector } from "./faults/dataFaults.ts";
 import { FaultInjector } from "./faults/faultInjector.ts";
 import { ReconfigInjector } from "./faults/membershipChanges.ts";
@@ -340,8 +340,9 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     const timeoutMs = this.#recoveryTimeoutMs + stabilityWindowMs;
     await this.#runUntil(isStable, timeoutMs);
     // With a small learner queue, concurrent writes can overflow the queue during every snapshot transfer.
-    // Idle the clients and wait again.
-    if (!isStable() && this.settings.bounds.dataBytesMax > 0) {
+    // With a small sync queue, a slow disk can stay behind those writes. Idle the clients and wait again.
+    const hasSmallQueue = this.settings.bounds.dataBytesMax > 0 || this.settings.constants.has(syncQueueKey);
+    if (!isStable() && hasSmallQueue) {
       for (const client of this.#clients) client.idle(timeoutMs);
       await this.#runUntil(isStable, timeoutMs);
     }
