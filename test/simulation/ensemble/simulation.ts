@@ -341,8 +341,9 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     await this.#runUntil(isStable, timeoutMs);
     // With a small learner queue, concurrent writes can overflow the queue during every snapshot transfer.
     // With a small sync queue, a slow disk can stay behind those writes. Idle the clients and wait again.
-    const hasSmallQueue = this.settings.bounds.dataBytesMax > 0 || this.settings.constants.has(syncQueueKey);
-    if (!isStable() && hasSmallQueue) {
+    const hasSlowSync =
+      this.settings.constants.has(syncQueueKey) && this.#sampler.nonDefaults.has("slowDisks");
+    if (!isStable() && (this.settings.bounds.dataBytesMax > 0 || hasSlowSync)) {
       for (const client of this.#clients) client.idle(timeoutMs);
       await this.#runUntil(isStable, timeoutMs);
     }

@@ -63,8 +63,9 @@ export class FaultModel {
       if (this.#cluster.releases.getRelease(sid) !== currentRelease)
         return "the previous release has an empty disk";
     // As in ZooKeeper, startup deletes the file before it writes the first snapshot.
-    const hasNoDatabase = (sid: bigint): boolean => this.#cluster.getProcess(sid)?.data?.lastZxid === -1n;
-    if (this.#sidsWithData.size === 0 && !this.#hasLostData && this.#cluster.sids.some(hasNoDatabase))
+    const cluster = this.#cluster;
+    const votingSids = new Set(cluster.sids.filter((sid) => cluster.getProcess(sid)?.data?.lastZxid !== -1n));
+    if (this.#sidsWithData.size === 0 && !this.#hasLostData && !cluster.isQuorum(votingSids))
       return "a first start failed after it had deleted the initialize file";
     return !this.#hasLostData || this.canTolerateLoss([]) ? null : "no quorum has intact data";
   }
