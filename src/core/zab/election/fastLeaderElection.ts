@@ -304,9 +304,10 @@ export class FastLeaderElection {
     if (!this.#options.reconfigEnabled)
       this.#memberListGuard.observe(sid, notification, this.#electionState, this.#configs.committed, nowMs);
     // While the lists differ, the votes of an abandoned round must not hide a conflict.
-    const hasLeftRound =
-      notification.electionEpoch > this.#logicalClock && this.#roundVotes.get(sid) !== undefined;
-    const isRoundOver = hasLeftRound && this.#memberListGuard.hasOtherVoters;
+    const isRoundOver =
+      this.#memberListGuard.hasOtherVoters &&
+      notification.electionEpoch > this.#logicalClock &&
+      this.#roundVotes.getSupporters(this.#toVote(this.#proposal)).has(sid);
     if (isRoundOver || this.conflictingVoters.length > 0) this.#isFinalizing = false;
     this.#countVote(sid, notification, nowMs);
     if (this.#isLooking() && this.#shouldAbstain()) this.#withdrawVote(nowMs);
@@ -359,6 +360,7 @@ export class FastLeaderElection {
     }
     this.#memberListGuard.expireReports(nowMs);
     this.#requestFreshVotes();
+    this.#dropStaleCandidate(nowMs);
     // Sending opens the connection if necessary, so no separate connect step is needed.
     this.#broadcast(nowMs);
     this.#backoff.increase();
@@ -387,6 +389,16 @@ export class FastLeaderElection {
     if (!this.awaitedVoters.some((sid) => this.#dataLossGuard.canBeOldVote(sid, this.#logicalClock))) return;
     this.#logicalClock = BigInt.asIntN(64, this.#logicalClock + 1n);
     this.#roundVotes.clear();
+  }
+
+  /** Starts a new round if the proposed candidate is down and could block voters with another member list. */
+  #dropStaleCandidate(nowMs: number): void {
+    const { leader } = this.#proposal;
+    const initialProposal = this.#getInitialProposal();
+    if (leader === initialProposal.leader || !this.#memberListGuard.isStaleCandidate(leader, nowMs)) return;
+    this.#logicalClock = BigInt.asIntN(64, this.#logicalClock + 1n);
+    this.#roundVotes.clear();
+    this.#proposal = initialProposal;
   }
 
   /** Withdraws a vote that this server cast before it learned that it must abstain. */

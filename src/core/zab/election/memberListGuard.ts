@@ -27,6 +27,8 @@ interface Report {
  */
 export class MemberListGuard {
   readonly #reportBySid = new Map<bigint, Report>();
+  /** When each server last sent a notification, or was first proposed, in this election. */
+  readonly #lastHeardMsBySid = new Map<bigint, number>();
 
   get hasReports(): boolean {
     return this.#reportBySid.size > 0;
@@ -45,6 +47,8 @@ export class MemberListGuard {
     localConfig: ElectionConfig,
     nowMs: number,
   ): void {
+    this.#lastHeardMsBySid.set(sid, nowMs);
+    if (!this.#lastHeardMsBySid.has(leader)) this.#lastHeardMsBySid.set(leader, nowMs);
     // A voter in an older epoch has been superseded, and must not hold up the ensemble with an outdated list.
     if (config === null || config.text === localConfig.text || peerEpoch < currentEpoch) {
       this.#reportBySid.delete(sid);
@@ -70,6 +74,16 @@ export class MemberListGuard {
 
   clear(): void {
     this.#reportBySid.clear();
+    this.#lastHeardMsBySid.clear();
+  }
+
+  /**
+   * Returns true if this server must stop proposing `candidate`, which seems to be down. Voters with the
+   * other list count a proposed candidate toward a conflicting quorum.
+   */
+  isStaleCandidate(candidate: bigint, nowMs: number): boolean {
+    const silentMs = nowMs - (this.#lastHeardMsBySid.get(candidate) ?? nowMs);
+    return this.hasOtherVoters && silentMs >= reportLifetimeMs;
   }
 
   /** Returns the voters that have a leader, or are about to elect one, without any of `supporterSids`. */

@@ -852,12 +852,14 @@ describe("FastLeaderElection while the member lists differ", () => {
 
   it("waits for as long as a voter keeps reporting a leader with a disjoint quorum", () => {
     const peer = startWithNewQuorum();
-    for (let nowMs = 0; nowMs < 60_000; nowMs += 2000) {
-      peer.receive(2n, following, nowMs, threeVoterConfig);
+    for (let nowMs = 0; nowMs < 66_000; nowMs += 2000) {
+      if (nowMs < 60_000) peer.receive(2n, following, nowMs, threeVoterConfig);
+      if (nowMs === 60_000)
+        expect([peer.decisions, peer.election.conflictingVoters]).to.deep.equal([[], [2n]]);
+      // The candidate is running, so it resends its vote.
+      peer.receive(5n, { leader: 5n }, nowMs, config);
       runUntil(peer, nowMs + 2000);
     }
-    expect([peer.decisions, peer.election.conflictingVoters]).to.deep.equal([[], [2n]]);
-    runUntil(peer, 66_000);
     expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 5n]]);
   });
 
@@ -942,6 +944,17 @@ describe("FastLeaderElection while the member lists differ", () => {
     runUntil(peer, 1000);
     expect(peer.decisions).to.deep.equal([]);
   });
+
+  for (const isRunning of [true, false])
+    it(`${isRunning ? "keeps proposing a running" : "stops proposing a stopped"} candidate during a conflict`, () => {
+      const peer = new TestPeer(2n).startElection();
+      for (let nowMs = 0; nowMs < 10_000; nowMs += 2500) {
+        peer.receive(1n, { leader: 4n }, nowMs, createMajorityConfig([1n, 2n, 4n]));
+        if (isRunning || nowMs === 0) peer.receive(3n, { leader: 3n }, nowMs, threeVoterConfig);
+        runUntil(peer, nowMs + 2500);
+      }
+      expect([peer.decisions, peer.sent.at(-1)?.[1].leader]).to.deep.equal([[], isRunning ? 3n : 2n]);
+    });
 
   it("does not join the leader of a one-voter list", () => {
     const peer = new TestPeer().startElection();
