@@ -395,7 +395,7 @@ export class FastLeaderElection {
   #dropStaleCandidate(nowMs: number): void {
     const { leader } = this.#proposal;
     const initialProposal = this.#getInitialProposal();
-    if (leader === initialProposal.leader || !this.#memberListGuard.isStaleCandidate(leader, nowMs)) return;
+    if (leader === initialProposal.leader || !this.#memberListGuard.expireCandidate(leader, nowMs)) return;
     this.#logicalClock = BigInt.asIntN(64, this.#logicalClock + 1n);
     this.#roundVotes.clear();
     this.#proposal = initialProposal;

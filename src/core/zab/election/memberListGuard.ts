@@ -29,6 +29,8 @@ export class MemberListGuard {
   readonly #reportBySid = new Map<bigint, Report>();
   /** When each server last sent a notification, or was first proposed, in this election. */
   readonly #lastHeardMsBySid = new Map<bigint, number>();
+  /** Unlike `hasOtherVoters`, this includes voters in an older epoch, which still observe this server. */
+  #hasSeenOtherVoters = false;
 
   get hasReports(): boolean {
     return this.#reportBySid.size > 0;
@@ -47,22 +49,25 @@ export class MemberListGuard {
     localConfig: ElectionConfig,
     nowMs: number,
   ): void {
-    this.#lastHeardMsBySid.set(sid, nowMs);
-    if (!this.#lastHeardMsBySid.has(leader)) this.#lastHeardMsBySid.set(leader, nowMs);
+    const localVoters = localConfig.votingMembers;
+    const voters = config?.votingMembers ?? localVoters;
+    const hasOtherVoters = voters.size !== localVoters.size || [...voters].some((id) => !localVoters.has(id));
+    this.#hasSeenOtherVoters ||= hasOtherVoters;
+    // A server that no longer lists itself as a voter is no candidate.
+    if (voters.has(sid)) this.#lastHeardMsBySid.set(sid, nowMs);
+    if (localVoters.has(leader) && !this.#lastHeardMsBySid.has(leader))
+      this.#lastHeardMsBySid.set(leader, nowMs);
     // A voter in an older epoch has been superseded, and must not hold up the ensemble with an outdated list.
     if (config === null || config.text === localConfig.text || peerEpoch < currentEpoch) {
       this.#reportBySid.delete(sid);
       return;
     }
-    const voters = config.votingMembers;
-    const localVoters = localConfig.votingMembers;
     this.#reportBySid.set(sid, {
       config,
       hasLeader: state !== PeerState.LOOKING,
       // A voter that does not list this server replies with the result of its previous election.
       candidate: voters.has(localSid) ? leader : sid,
-      hasOtherVoters:
-        voters.size !== localVoters.size || [...voters].some((voter) => !localVoters.has(voter)),
+      hasOtherVoters,
       receivedMs: nowMs,
     });
   }
@@ -75,15 +80,18 @@ export class MemberListGuard {
   clear(): void {
     this.#reportBySid.clear();
     this.#lastHeardMsBySid.clear();
+    this.#hasSeenOtherVoters = false;
   }
 
   /**
-   * Returns true if this server must stop proposing `candidate`, which seems to be down. Voters with the
-   * other list count a proposed candidate toward a conflicting quorum.
+   * Returns true, and forgets `candidate`, if this server must stop proposing it because it seems to be down.
+   * Voters with the other list count a proposed candidate toward a conflicting quorum.
    */
-  isStaleCandidate(candidate: bigint, nowMs: number): boolean {
+  expireCandidate(candidate: bigint, nowMs: number): boolean {
     const silentMs = nowMs - (this.#lastHeardMsBySid.get(candidate) ?? nowMs);
-    return this.hasOtherVoters && silentMs >= reportLifetimeMs;
+    return (
+      this.#hasSeenOtherVoters && silentMs >= reportLifetimeMs && this.#lastHeardMsBySid.delete(candidate)
+    );
   }
 
   /** Returns the voters that have a leader, or are about to elect one, without any of `supporterSids`. */

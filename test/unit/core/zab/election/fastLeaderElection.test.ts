@@ -956,6 +956,28 @@ describe("FastLeaderElection while the member lists differ", () => {
       expect([peer.decisions, peer.sent.at(-1)?.[1].leader]).to.deep.equal([[], isRunning ? 3n : 2n]);
     });
 
+  it("stops proposing a candidate that has returned as an observer", () => {
+    const otherConfig = createMajorityConfig([1n, 2n, 4n]);
+    const peer = new TestPeer(2n).startElection();
+    peer.receive(1n, { leader: 4n }, 0, otherConfig);
+    peer.receive(3n, { leader: 3n }, 0, threeVoterConfig);
+    for (let nowMs = 0; nowMs < 10_000; nowMs += 2500) {
+      peer.receive(1n, { leader: 4n }, nowMs, otherConfig);
+      peer.receive(3n, { leader: noVote }, nowMs, otherConfig);
+      runUntil(peer, nowMs + 2500);
+    }
+    expect(peer.sent.at(-1)?.[1].leader).to.equal(2n);
+  });
+
+  it("stops proposing a silent candidate if the voters with the other list are in an older epoch", () => {
+    const peer = new TestPeer(2n, { config }).startElection();
+    peer.receive(1n, { peerEpoch: 0n }, 0, createMajorityConfig([1n, 2n, 4n, 5n, 6n]));
+    peer.receive(5n, { leader: 3n }, 0, config);
+    expect(peer.sent.at(-1)?.[1].leader).to.equal(3n);
+    runUntil(peer, 15_000);
+    expect(peer.sent.at(-1)?.[1].leader).to.equal(2n);
+  });
+
   it("does not join the leader of a one-voter list", () => {
     const peer = new TestPeer().startElection();
     peer.receive(3n, leading, 0, createMajorityConfig([3n]));
