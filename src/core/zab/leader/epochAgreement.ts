@@ -196,7 +196,7 @@ export class EpochAgreement {
    * (ZOOKEEPER-3109). If the leader already has a quorum, the LOOKING voters can join it.
    *
    * A server that votes only in a proposed configuration is ignored. It may be an observer, which is LOOKING
-   * after each refusal by an observer master, and then connects to this leader.
+   * each time an observer master rejects it, and then connects to this leader.
    */
   onVoterLooking(sid: bigint, nowMs: number): void {
     if (!this.#canStepDownEarly(nowMs) || !this.#quorumView.isVoter(sid)) return;
