@@ -652,7 +652,7 @@ export class FastLeaderElection {
   #resetTimeout(nowMs: number): void {
     this.#isFinalizing = false;
     const { sid, currentEpoch } = this.#electionState;
-    const isPolling = currentEpoch <= 0n || this.#memberListGuard.hasReports || !this.#isVoter(sid);
+    const isPolling = currentEpoch <= 0n || this.#memberListGuard.isActive || !this.#isVoter(sid);
     this.#deadlineMs = this.#backoff.getNextResendMs(nowMs, isPolling);
   }
 

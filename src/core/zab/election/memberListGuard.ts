@@ -32,8 +32,9 @@ export class MemberListGuard {
   /** Unlike `hasOtherVoters`, this includes voters in an older epoch, which still observe this server. */
   #hasSeenOtherVoters = false;
 
-  get hasReports(): boolean {
-    return this.#reportBySid.size > 0;
+  /** Whether reports or candidates can expire, which requires frequent polling. */
+  get isActive(): boolean {
+    return this.#reportBySid.size > 0 || this.#hasSeenOtherVoters;
   }
 
   /** Whether a voter has reported a list with other voters. */

@@ -978,6 +978,16 @@ describe("FastLeaderElection while the member lists differ", () => {
     expect(peer.sent.at(-1)?.[1].leader).to.equal(2n);
   });
 
+  it("stops proposing such a candidate as quickly late in an election", () => {
+    const peer = new TestPeer(2n, { config }).startElection();
+    runUntil(peer, 60_000);
+    peer.receive(1n, { peerEpoch: 0n }, 60_000, createMajorityConfig([1n, 2n, 4n, 5n, 6n]));
+    peer.receive(5n, { leader: 3n }, 60_000, config);
+    expect(peer.sent.at(-1)?.[1].leader).to.equal(3n);
+    runUntil(peer, 70_000);
+    expect(peer.sent.at(-1)?.[1].leader).to.equal(2n);
+  });
+
   it("does not join the leader of a one-voter list", () => {
     const peer = new TestPeer().startElection();
     peer.receive(3n, leading, 0, createMajorityConfig([3n]));
