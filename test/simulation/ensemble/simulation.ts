@@ -147,7 +147,8 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
       this,
       {
         onWrite: (proposal) => this.#checkOrder(proposal),
-        onEphemeralsRemoved: (sessionId, proposal) => this.#checkEphemeralOwner(sessionId, proposal),
+        onEphemeralsRemoved: (sessionId, czxids, proposal) =>
+          this.#checkEphemeralOwner(sessionId, czxids, proposal),
       },
       !settings.server.prep.skipAcl,
     );
@@ -492,13 +493,13 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   /**
    * Checks that a client has stopped relying on its ephemeral znodes by the time another client can observe
-   * their deletion.
+   * their deletion. A client cannot rely on a znode whose creation it has not seen.
    */
-  #checkEphemeralOwner(sessionId: bigint, { zxid }: Proposal): void {
+  #checkEphemeralOwner(sessionId: bigint, czxids: readonly bigint[], { zxid }: Proposal): void {
     this.recordCase("sessions closed with ephemeral znodes");
     this.time.scheduleSync(clientDelayMs * 1.2, () => {
       const owner = this.#sessions.find((session) => session.id === sessionId && session.isRelyingOnSession);
-      if (owner === undefined) return;
+      if (owner === undefined || !czxids.some((czxid) => owner.hasSeen(czxid))) return;
       const message =
         `${owner.name} (${owner.library.name}, on server ${owner.sid}) still relies on the ephemeral ` +
         `znodes that transaction ${toHex(zxid)} deleted`;

@@ -90,6 +90,7 @@ export class ClientSession {
   #readDeadlineMs = 0;
   /** Arrival time of the latest frame, ignoring delays injected on this client's link. */
   #lastReceivedMs = 0;
+  #wasLastMessageEventWhileMuted = false;
   /** Send time of the most recent request that received a reply in this session. */
   #lastAckedRequestSentMs = 0;
   #connectSentMs = 0;
@@ -145,11 +146,18 @@ export class ClientSession {
   /**
    * Whether the application may assume that its ephemeral znodes, such as locks, still exist. True if the
    * client is connected and has received data within its read timeout. Always false while the client is
-   * paused, because its session may expire unnoticed.
+   * paused, because its session may expire unnoticed. Also false in a case that docs/reliability.md excludes:
+   * a watch event has restarted the read timeout of a client that cannot send, and a close cannot arrive.
    */
   get isRelyingOnSession(): boolean {
+    if (this.#wasLastMessageEventWhileMuted && this.downlink.isBlocked) return false;
     const isOpen = this.state === "connected" && !this.isReadOnly && !this.#isClosing && !this.isPaused;
     return isOpen && this.#deps.time.nowMs < this.#lastReceivedMs + this.#readTimeoutMs;
+  }
+
+  /** Returns true if a reply has shown the client the state at `zxid` or a later one. */
+  hasSeen(zxid: bigint): boolean {
+    return zxid <= this.#lastZxid;
   }
 
   get #readTimeoutMs(): number {
@@ -395,6 +403,7 @@ export class ClientSession {
   }
 
   #onFrame(message: ServerMessage): void {
+    this.#wasLastMessageEventWhileMuted = message.kind === "event" && this.uplink.isBlocked;
     if (message.kind === "connect")
       return this.#onConnectResponse(message.response, message.readOnlyByte === 1);
     this.#restartReadTimeout();

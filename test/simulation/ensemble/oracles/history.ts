@@ -24,7 +24,7 @@ export interface HistoryListener {
   /** Called when a client write takes effect. */
   onWrite(proposal: Proposal): void;
   /** Called when the ensemble deletes ephemeral znodes of a closed or expired session. */
-  onEphemeralsRemoved(sessionId: bigint, proposal: Proposal): void;
+  onEphemeralsRemoved(sessionId: bigint, czxids: readonly bigint[], proposal: Proposal): void;
 }
 
 /** The first transaction of a session's close. */
@@ -230,6 +230,7 @@ export class History {
         proposedMs: proposal.proposedMs,
         hadEphemerals: paths.length > 0,
       });
+    const czxids = paths.map((path) => this.tree.get(path)?.czxid ?? 0n);
     for (const path of paths) {
       if (this.tree.get(path)?.owner !== sessionId)
         this.#reporter.reportViolation(
@@ -237,6 +238,6 @@ export class History {
         );
       this.tree.delete(path, proposal.zxid);
     }
-    if (paths.length > 0) this.#listener.onEphemeralsRemoved(sessionId, proposal);
+    if (paths.length > 0) this.#listener.onEphemeralsRemoved(sessionId, czxids, proposal);
   }
 }
