@@ -241,6 +241,19 @@ async function checkComposeSwaps(): Promise<void> {
       }
     });
 
+  for (const [title, original, variant, environment] of [
+    ["Confluent", confluentImage, confluentVariant, confluent],
+    ["wurstmeister", wurstmeisterImage, wurstmeisterVariant, {}],
+  ] as const)
+    await checkSwap(`${title}: a rollback finds the data of the variant's first start`, async () => {
+      try {
+        await write(await composeUp(variant, { environment }), "/first");
+        await expectZnode(await composeUp(original, { environment }), "/first");
+      } finally {
+        await runCompose("down", "--volumes");
+      }
+    });
+
   await checkSwap(
     "Confluent: the manual's recovery serves the volumes that a swap has detached",
     async () => {

@@ -44,7 +44,7 @@ import { buildImageFlags, getWhitelistOption, readLogLevel, selectOptionVariable
 import { defaultsByImage, officialSettings, type ImageName } from "./settingTables.ts";
 import { reportUnknownVariables } from "./unknownVariables.ts";
 import { Variables } from "./variables.ts";
-import { omitEmptyVariantVolumes } from "./variants.ts";
+import { omitEmptyVariantVolumes, selectDefaultLocation } from "./variants.ts";
 import {
   collectValues,
   completeClientPort,
@@ -171,16 +171,21 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
  */
 function listNotes(
   { images, location, configFile, addressTemplate }: Container,
-  { root }: ContainerFiles,
+  files: ContainerFiles,
 ): string[] {
-  const { dataDir, dataLogDir } = location;
-  if (images.length > 0 || dataDir !== join(root, "data") || addressTemplate !== undefined) return [];
-  if (configFile?.image === "official" || wasUsed(dataDir) || wasUsed(dataLogDir)) return [];
+  const { image, dataDir, dataLogDir } = location;
+  if (configFile?.image === "official" || addressTemplate !== undefined) return [];
+  if (wasUsed(dataDir) || wasUsed(dataLogDir)) return [];
+  const intro =
+    "starting with an empty tree. If this service used wurstmeister's image before, its data is in";
+  const remedy = "To serve that data, find the volume with `docker volume ls --filter dangling=true`";
+  if (image === "wurstmeister" && files.variantVolumes?.includes(dataDir) === true)
+    return [`${intro} an anonymous volume that was not reattached. ${remedy}, and mount it at ${dataDir}`];
+  if (images.length > 0 || dataDir !== join(files.root, "data")) return [];
   return [
-    "starting with an empty tree. If this service used wurstmeister's image before, its data is in an " +
-      "anonymous volume, even if /data was mounted. To serve that data, find the volume with " +
-      "`docker volume ls --filter dangling=true`, mount it at /opt/zookeeper-3.4.13/data (or the path of your " +
-      "version), and remove what this start writes to /data/version-2 and /datalog/version-2",
+    `${intro} an anonymous volume, even if /data was mounted. ${remedy}, mount it at ` +
+      "/opt/zookeeper-3.4.13/data (or the path of your version), and remove what this start writes to " +
+      "/data/version-2 and /datalog/version-2",
   ];
 }
 
@@ -217,14 +222,16 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
   if (configFile?.image !== "official") {
     // An explicit ZOO_DATA_DIR takes precedence over empty volumes.
     const isExplicit = official.dataDir !== join(files.root, "data") && images.length === 0;
-    const candidates = isExplicit ? [official, ...others] : [...others, official];
+    const isDefault = others.length === 0 && addressTemplate === undefined;
+    const last = isDefault ? selectDefaultLocation(files, official) : official;
+    const candidates = isExplicit ? [official, ...others] : [...others, last];
     const usable = configured === null ? null : restrictToVolumes(files, configured);
     location = selectLocation(usable === null ? candidates : [usable, ...candidates], variables.warnings);
     if (configured !== null && usable === null && configured.dataDir !== location.dataDir)
       variables.warnings.push(
         `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume that you mounted`,
       );
-    if (!hasData(location.dataDir) && !hasLogs(location.dataLogDir))
+    if (location.image !== "wurstmeister" && !hasData(location.dataDir) && !hasLogs(location.dataLogDir))
       warnAboutAnonymousVolumes(files, location, images.includes("Confluent"), variables.warnings);
   } else if (configured !== null) {
     assertConfigFileApplies(files, configFile, configured, others, images);
@@ -365,6 +372,8 @@ function planConfigFiles(container: Container, translation: Translation, id: str
     dataDir: location.dataDir,
     dataLogDir: location.dataLogDir,
     ...defaultsByImage[image],
+    // The member list can be a leftover in another image's format.
+    ...(location.image === "official" ? {} : defaultsByImage[location.image]),
   });
   const hasList = list !== null && (list.image === "official" || list.lines.length > 1);
   completeClientPort(translation, { image, id, hasList }, variables.warnings);

@@ -1,12 +1,12 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { logsInLogDirMarker } from "./confluentChecks.ts";
-import { listDir } from "./dataLocation.ts";
-import { isWithin, type ContainerFiles } from "./mounts.ts";
+import { findOtherLocations, listDir, wasUsed, type DataLocation } from "./dataLocation.ts";
+import { isOnUserVolume, isWithin, type ContainerFiles } from "./mounts.ts";
 
 /*
  * A variant of the image declares the volumes of another image, so that Compose reattaches them in a swap.
- * Apart from those reattached volumes, it behaves like the default image.
+ * It stores new data in those volumes only if the user provides no other place for it.
  */
 
 /** Removes a variant's new, empty volumes from the mount points, because the user did not ask for them. */
@@ -27,4 +27,16 @@ export function omitEmptyVariantVolumes(files: ContainerFiles, warnings: string[
       );
   }
   return { ...files, mountPoints: mountPoints.filter((path) => !emptyDirs.includes(path)) };
+}
+
+/**
+ * Returns the location for a container that mounts no data directory of another image. A variant prefers its
+ * own volumes to an unused anonymous /data, because the original image finds them after a rollback.
+ */
+export function selectDefaultLocation(files: ContainerFiles, official: DataLocation): DataLocation {
+  const { root, variantVolumes = [] } = files;
+  const { dataDir, dataLogDir } = official;
+  if (dataDir !== join(root, "data") || dataLogDir !== join(root, "datalog")) return official;
+  if ([dataDir, dataLogDir].some((dir) => isOnUserVolume(files, dir) || wasUsed(dir))) return official;
+  return findOtherLocations({ ...files, mountPoints: variantVolumes }, [], official).at(0) ?? official;
 }

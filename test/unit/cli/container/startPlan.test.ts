@@ -147,6 +147,41 @@ describe("the container start plan", () => {
       expect(getDirs(start(confluent))).to.deep.equal(["/data", "/datalog"]);
     });
 
+    it("stores new data in its own volumes if the user mounted none, so that a rollback finds it", () => {
+      declare(...confluentDirs);
+      const first = start(confluent);
+      expect(getDirs(first)).to.deep.equal(confluentDirs);
+      expect(first.plan.warnings.join()).to.include("starting with an empty tree");
+      expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
+    });
+
+    for (const env of [{}, confluent, bitnami])
+      it(`stores new data in wurstmeister's volume with ${JSON.stringify(env)}`, () => {
+        declare(...wurstmeisterDirs);
+        const { getValue, plan } = start(env);
+        expect(getValue("dataDir")).to.equal(wurstmeisterDirs[1]);
+        expect(plan.warnings.join()).not.to.include("Confluent");
+        expect(plan.notes.join()).to.include(`mount it at ${join(root, wurstmeisterDirs[1])}`);
+      });
+
+    it("keeps using an anonymous /data that the default image has used", () => {
+      declare(...confluentDirs);
+      writeData("/data", "/datalog");
+      expect(getDirs(start(confluent))).to.deep.equal(["/data", "/datalog"]);
+    });
+
+    it("prefers ZOO_DATA_DIR to its own empty volumes", () => {
+      declare(...wurstmeisterDirs);
+      expect(start({ ZOO_DATA_DIR: join(root, "other") }).getValue("dataDir")).to.equal("/other");
+    });
+
+    it("keeps purging wurstmeister's data despite a leftover ZOO_SERVERS", () => {
+      declare(...wurstmeisterDirs);
+      writeWurstmeisterFiles(...purgeLines);
+      const { getValue } = start({ ZOO_MY_ID: "1", ZOO_SERVERS: "server.1=zoo1:2888:3888" });
+      expect(getValue("autopurge.purgeInterval")).to.equal("1");
+    });
+
     it("starts with a warning after a log volume that it has used is dropped", () => {
       mount(confluentDirs[0]);
       declare(confluentDirs[1]);
