@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigFile } from "./configFile.ts";
 import { hasData, hasEpoch, hasLogs, isSameDir, type DataLocation } from "./dataLocation.ts";
-import { getMemberIds, hasConfluentMembers, type MemberList } from "./members.ts";
+import { isEnsembleIgnored, type MemberList } from "./members.ts";
 import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
 import { unquote, type Variables } from "./variables.ts";
@@ -56,7 +56,6 @@ export function assertListApplies(
   list: MemberList,
   { image, dataDir }: DataLocation,
 ): void {
-  if (hasConfluentMembers(variables) || getMemberIds(list.lines).length < 2) return;
   // The current official image serves clients only if its own variables name a port.
   const namesPort =
     list.image !== "official" ||
@@ -73,6 +72,40 @@ export function assertListApplies(
   variables.warnings.push(`${reason}, so this server waits for a quorum; ${hint}`);
 }
 
+/** Warns if the members come from a variable that the service's previous image probably ignored. */
+export function warnAboutIgnoredList(
+  variables: Variables,
+  list: MemberList,
+  possibleImages: readonly ImageName[],
+): void {
+  const other = possibleImages.find(
+    (image) => image !== "official" && isEnsembleIgnored(image, variables, list),
+  );
+  if (other !== undefined)
+    variables.warnings.push(
+      `${list.variable} makes this server a member of an ensemble, although the ${other} image ignores that ` +
+        "variable. To run a standalone server as that image does, remove the variable. Do not return to that " +
+        "image with an ensemble's data, because each member would continue as a separate server",
+    );
+}
+
+/** Warns if the user provided the official data directory, but the data is elsewhere. */
+export function warnAboutUnusedOfficialDir(
+  files: ContainerFiles,
+  official: DataLocation,
+  { dataDir, dataLogDir }: DataLocation,
+  warnings: string[],
+): void {
+  const isExplicit = official.dataDir !== join(files.root, "data");
+  if (!isExplicit && !isOnUserVolume(files, official.dataDir)) return;
+  if ([dataDir, dataLogDir].some((dir) => isSameDir(dir, official.dataDir))) return;
+  const source = isExplicit ? `ZOO_DATA_DIR=${official.dataDir}` : `the volume at ${official.dataDir}`;
+  warnings.push(
+    `ignoring ${source}, because the server uses ${dataDir}. Unless that directory is on a named volume or ` +
+      "on the host, `docker compose down` detaches the data",
+  );
+}
+
 const portVariables = [
   { image: "official", name: "ZOO_PORT" },
   { image: "Bitnami", name: "ZOO_PORT_NUMBER" },
@@ -81,14 +114,16 @@ const portVariables = [
 
 /**
  * Discards the port variables that the data directory's image ignores, so that existing data stays on its
- * port. Returns the marker files to create.
+ * port. A variant always discards those that its original ignores. Returns the marker files to create.
  */
 export function discardForeignPorts(
   files: ContainerFiles,
   variables: Variables,
   images: readonly ImageName[],
-  { image, dataDir, dataLogDir }: DataLocation,
+  location: DataLocation,
 ): string[] {
+  const { dataDir, dataLogDir } = location;
+  const image = files.variantImage ?? location.image;
   const ports = portVariables.flatMap((entry) => {
     const value = variables.peek(entry.name);
     return value === undefined ? [] : [{ ...entry, port: unquote(value) }];
@@ -96,13 +131,15 @@ export function discardForeignPorts(
   const ownPort = ports.find((entry) => entry.image === image)?.port;
   const marker = join(dataDir, mixedVariablesMarker);
   const isFirstStart = !hasData(dataDir) && !hasLogs(dataLogDir);
-  const isSettled = ownPort !== undefined || (!isFirstStart && !existsSync(marker));
+  const isSettled =
+    files.variantImage !== undefined || ownPort !== undefined || (!isFirstStart && !existsSync(marker));
+  const subject = files.variantImage === undefined ? dataDir : "this service";
   for (const { name, port, image: owner } of ports) {
     if (port === (ownPort ?? "2181")) continue;
     if (isSettled) {
       variables.discard(name);
       variables.warnings.push(
-        `ignoring ${name}, because ${dataDir} belongs to the ${image} image, which ignores that variable; ` +
+        `ignoring ${name}, because ${subject} belongs to the ${image} image, which ignores that variable; ` +
           `to change the port, set ZOO_CFG_EXTRA=clientPort=${port}`,
       );
     } else if (isOnUserVolume(files, dataDir) || images.length > 1)
@@ -112,5 +149,5 @@ export function discardForeignPorts(
       );
   }
   const isMixed = [...images, ...ports.map((entry) => entry.image)].some((other) => other !== image);
-  return isFirstStart && isMixed ? [marker] : [];
+  return isFirstStart && isMixed && files.variantImage === undefined ? [marker] : [];
 }

@@ -68,7 +68,9 @@ export function hasWurstmeisterMount({ root, mountPoints }: ContainerFiles): boo
 export function restrictToVolumes(files: ContainerFiles, location: DataLocation): DataLocation | null {
   const { image, dataDir, dataLogDir } = location;
   if (!isOnVolume(files, dataDir) && !hasData(dataDir))
-    return hasLogs(dataLogDir) ? { image, dataDir: dataLogDir, dataLogDir } : null;
+    return hasLogs(dataLogDir) || isOnUserVolume(files, dataLogDir)
+      ? { image, dataDir: dataLogDir, dataLogDir }
+      : null;
   return isOnVolume(files, dataLogDir) || hasLogs(dataLogDir)
     ? location
     : { ...location, dataLogDir: dataDir };
@@ -189,8 +191,8 @@ export function selectLocation(candidates: readonly DataLocation[], warnings: st
     );
     throw new ZabraError(
       `found ZooKeeper data in ${dirsWithData.join(" and in ")}, and cannot tell which data to serve`,
-      `${lastWrites.join(", and ")}. The server wrote to /data and /datalog if no other volume was mounted, and ` +
-        "Zabra 0.1.0 always did. Back up all of these directories first, for example with docker cp. " +
+      `${lastWrites.join(", and ")}. The default image wrote to /data and /datalog if no other volume was ` +
+        "mounted, and Zabra 0.1.0 always did. Back up all of these directories first, for example with docker cp. " +
         "Then rename the version-2 directories of the obsolete data, or remove its volumes from this container. " +
         "If the data and the logs that you keep are not on anonymous volumes, `docker compose up -d " +
         "--renew-anon-volumes` with the name of this service removes those for you",

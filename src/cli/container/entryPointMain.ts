@@ -11,6 +11,7 @@ import {
   runFileOperation,
 } from "./privileges.ts";
 import { planStart } from "./startPlan.ts";
+import { findReplacedImage } from "./variants.ts";
 
 /*
  * The program behind deploy/docker-entrypoint.sh. Its arguments are the container's command. It prepares the
@@ -24,10 +25,10 @@ const startScript =
 function prepareContainer(command: readonly string[]): string[] {
   // The command can export more variables before it calls the start script.
   if (command.some((arg) => startScript.test(arg))) return [];
-  const isVariant = process.env["ZABRA_IMAGE_VARIANT"] !== undefined;
+  const variantImage = findReplacedImage(process.env["ZABRA_IMAGE_VARIANT"]);
   const plan = planStart(
     process.env,
-    parseMountInfo(readOptionalFile("/proc/self/mountinfo") ?? "", isVariant),
+    parseMountInfo(readOptionalFile("/proc/self/mountinfo") ?? "", variantImage),
     command[0] === "zkServer.sh",
   );
   for (const warning of plan.warnings) process.stderr.write(`warning: ${warning}\n`);

@@ -71,6 +71,13 @@ export function getMemberIds(lines: readonly string[]): string[] {
   return lines.flatMap((line) => /^server\.(\d+)/.exec(line)?.[1] ?? []);
 }
 
+/** Returns true if the variables list an ensemble, but `image` would run a standalone server with them. */
+export function isEnsembleIgnored(image: ImageName, variables: Variables, list: MemberList | null): boolean {
+  if (list === null || getMemberIds(list.lines).length < 2) return false;
+  if (image === "Confluent") return !hasConfluentMembers(variables);
+  return image === "wurstmeister" || list.variable !== "ZOO_SERVERS";
+}
+
 /** Returns the member list, or null if there is none. Throws if two variables list different members. */
 export function readMemberList(variables: Variables, isConfluent: boolean): MemberList | null {
   const zooList = readZooServers(variables);

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import type { ImageName } from "./settingTables.ts";
 
 /** The container's file system. */
 export interface ContainerFiles {
@@ -10,6 +11,8 @@ export interface ContainerFiles {
   readonly anonymousVolumes: readonly string[];
   /** In a variant of the image, the `mountPoints` that are anonymous volumes. */
   readonly variantVolumes?: readonly string[];
+  /** In a variant of the image, the image that it replaces. */
+  readonly variantImage?: ImageName | undefined;
 }
 
 /** The volumes that deploy/Dockerfile declares for the default image. */
@@ -22,7 +25,7 @@ const imageVolumes = new Set(["/data", "/datalog", "/logs"]);
 const anonymousSource = /\/[0-9a-f]{64}\/_data$|\/(volumes|mounts)\/[0-9a-f]{64}$/;
 
 /** Parses /proc/self/mountinfo. Later mounts hide earlier mounts at the same path. */
-export function parseMountInfo(text: string, isVariant = false): ContainerFiles {
+export function parseMountInfo(text: string, variantImage?: ImageName): ContainerFiles {
   const sourceByPath = new Map(
     text.split("\n").flatMap((line) => {
       const fields = line.split(" ");
@@ -35,9 +38,9 @@ export function parseMountInfo(text: string, isVariant = false): ContainerFiles 
     );
   const mountPoints = listPaths(false);
   const variantVolumes = mountPoints.filter(
-    (path) => isVariant && anonymousSource.test(sourceByPath.get(path) ?? ""),
+    (path) => variantImage !== undefined && anonymousSource.test(sourceByPath.get(path) ?? ""),
   );
-  return { root: "/", mountPoints, anonymousVolumes: listPaths(true), variantVolumes };
+  return { root: "/", mountPoints, anonymousVolumes: listPaths(true), variantVolumes, variantImage };
 }
 
 export const isWithin = (path: string, dir: string): boolean => `${path}/`.startsWith(`${dir}/`);

@@ -14,7 +14,14 @@ import {
   type ConfigFile,
   type SuppliedFile,
 } from "./configFile.ts";
-import { assertConfigFileApplies, assertListApplies, discardForeignPorts, joinMarker } from "./conflicts.ts";
+import {
+  assertConfigFileApplies,
+  assertListApplies,
+  discardForeignPorts,
+  joinMarker,
+  warnAboutIgnoredList,
+  warnAboutUnusedOfficialDir,
+} from "./conflicts.ts";
 import { assertNoTemplate, checkConfluentLogs, warnAboutAnonymousVolumes } from "./confluentChecks.ts";
 import { assertJaasFileExists, findJaasFiles, listCredentialFiles } from "./credentialFiles.ts";
 import {
@@ -33,6 +40,7 @@ import {
 import {
   getMemberIds,
   hasConfluentMembers,
+  isEnsembleIgnored,
   readMemberList,
   readRequestedId,
   type MemberList,
@@ -84,6 +92,8 @@ interface Container {
   readonly images: readonly ImageName[];
   /** The image whose defaults apply. */
   readonly image: ImageName;
+  /** The image that the variant replaces, or else the one whose data directory is in use. */
+  readonly original: ImageName;
   readonly confDir: string;
   readonly configFile: ConfigFile | null;
   readonly list: MemberList | null;
@@ -116,8 +126,11 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   const markers = isTranslated ? discardForeignPorts(containerFiles, variables, images, location) : [];
   const translation = translateVariables(variables, images, list);
   const { id, files: idFiles } = planServerId(container, translation);
-  if (isTranslated && list !== null && images.includes("Confluent"))
-    assertListApplies(containerFiles, variables, list, location);
+  if (isTranslated && list !== null) {
+    if (images.includes("Confluent") && isEnsembleIgnored("Confluent", variables, list))
+      assertListApplies(containerFiles, variables, list, location);
+    else warnAboutIgnoredList(variables, list, [container.original, ...images]);
+  }
   if (configFile?.image !== "official") markers.push(...checkConfluentLogs(location, variables));
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
   const logDir = variables.get("ZOO_LOG_DIR") ?? join(containerFiles.root, "logs");
@@ -181,7 +194,9 @@ function listNotes(
   const remedy = "To serve that data, find the volume with `docker volume ls --filter dangling=true`";
   if (image === "wurstmeister" && files.variantVolumes?.includes(dataDir) === true)
     return [`${intro} an anonymous volume that was not reattached. ${remedy}, and mount it at ${dataDir}`];
-  if (images.length > 0 || dataDir !== join(files.root, "data")) return [];
+  const canBeWurstmeister =
+    files.variantImage === undefined ? images.length === 0 : files.variantImage === "wurstmeister";
+  if (!canBeWurstmeister || dataDir !== join(files.root, "data")) return [];
   return [
     `${intro} an anonymous volume, even if /data was mounted. ${remedy}, mount it at ` +
       "/opt/zookeeper-3.4.13/data (or the path of your version), and remove what this start writes to " +
@@ -211,33 +226,8 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
   const confDir = variables.get("ZOO_CONF_DIR") ?? join(files.root, "conf");
   const configFile = findConfigFile(files, confDir, variables.warnings);
   const list = readMemberList(variables, images.includes("Confluent"));
-  const official: DataLocation = {
-    image: "official",
-    dataDir: variables.get("ZOO_DATA_DIR") ?? join(files.root, "data"),
-    dataLogDir: variables.get("ZOO_DATA_LOG_DIR") ?? join(files.root, "datalog"),
-  };
-  const others = addressTemplate === undefined ? findOtherLocations(files, images, official) : [];
   const configured = configFile === null ? null : getConfiguredLocation(configFile);
-  let location = official;
-  if (configFile?.image !== "official") {
-    // An explicit ZOO_DATA_DIR takes precedence over empty volumes.
-    const isExplicit = official.dataDir !== join(files.root, "data") && images.length === 0;
-    const isDefault = others.length === 0 && addressTemplate === undefined;
-    const last = isDefault ? selectDefaultLocation(files, official) : official;
-    const candidates = isExplicit ? [official, ...others] : [...others, last];
-    const usable = configured === null ? null : restrictToVolumes(files, configured);
-    location = selectLocation(usable === null ? candidates : [usable, ...candidates], variables.warnings);
-    if (configured !== null && usable === null && configured.dataDir !== location.dataDir)
-      variables.warnings.push(
-        `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume that you mounted`,
-      );
-    if (location.image !== "wurstmeister" && !hasData(location.dataDir) && !hasLogs(location.dataLogDir))
-      warnAboutAnonymousVolumes(files, location, images.includes("Confluent"), variables.warnings);
-  } else if (configured !== null) {
-    assertConfigFileApplies(files, configFile, configured, others, images);
-    const image = findImageOfDataDir(files, configured.dataDir);
-    if (image !== null) location = { ...configured, image };
-  }
+  const location = locateData({ variables, images, configFile, list, addressTemplate }, files, configured);
   const image = list?.image ?? (location.image === "official" ? images.at(0) : location.image) ?? "official";
   const isNative = addressTemplate !== undefined;
   const scripts = isNative ? [] : findScripts(files, confDir, variables.warnings);
@@ -245,6 +235,7 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
     isNative || configFile?.image === "official" ? null : findSuppliedId(files, configured, location);
   // With /conf/zoo.cfg, a dataDir such as /tmp/zookeeper is also common in the official image.
   const isWurstmeister =
+    files.variantImage === "wurstmeister" ||
     hasWurstmeisterMount(files) ||
     configFile?.image === "wurstmeister" ||
     (configFile?.image !== "official" && location.image === "wurstmeister");
@@ -252,6 +243,7 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
     variables,
     images,
     image,
+    original: files.variantImage ?? location.image,
     confDir,
     configFile,
     list,
@@ -261,6 +253,54 @@ function inspectContainer(variables: Variables, files: ContainerFiles): Containe
     isWurstmeister,
     addressTemplate,
   };
+}
+
+/** @param configured The location in the zoo.cfg that the user supplied. */
+function locateData(
+  {
+    variables,
+    images,
+    configFile,
+    list,
+    addressTemplate,
+  }: Pick<Container, "variables" | "images" | "configFile" | "list" | "addressTemplate">,
+  files: ContainerFiles,
+  configured: DataLocation | null,
+): DataLocation {
+  const { root, variantImage } = files;
+  const { warnings } = variables;
+  const official: DataLocation = {
+    image: "official",
+    dataDir: variables.get("ZOO_DATA_DIR") ?? join(root, "data"),
+    dataLogDir: variables.get("ZOO_DATA_LOG_DIR") ?? join(root, "datalog"),
+  };
+  const others = addressTemplate === undefined ? findOtherLocations(files, images, official) : [];
+  if (configFile?.image === "official") {
+    if (configured === null) return official;
+    assertConfigFileApplies(files, configFile, configured, others, images);
+    const image = findImageOfDataDir(files, configured.dataDir);
+    return image === null ? official : { ...configured, image };
+  }
+  // An explicit ZOO_DATA_DIR takes precedence over empty volumes.
+  const isExplicit = official.dataDir !== join(root, "data") && images.length === 0;
+  // After a rollback, the members of an ensemble that the original ignores would diverge on the same data.
+  const canShareData =
+    variantImage !== undefined &&
+    addressTemplate === undefined &&
+    (configFile !== null || !isEnsembleIgnored(variantImage, variables, list));
+  const last = canShareData && others.length === 0 ? selectDefaultLocation(files, official) : official;
+  const candidates = isExplicit ? [official, ...others] : [...others, last];
+  const usable = configured === null ? null : restrictToVolumes(files, configured);
+  const location = selectLocation(usable === null ? candidates : [usable, ...candidates], warnings);
+  if (configured !== null && usable === null && configured.dataDir !== location.dataDir)
+    warnings.push(
+      `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume that you mounted`,
+    );
+  warnAboutUnusedOfficialDir(files, official, location, warnings);
+  const isEmpty = !hasData(location.dataDir) && !hasLogs(location.dataLogDir);
+  if (isEmpty && (variantImage ?? location.image) !== "wurstmeister")
+    warnAboutAnonymousVolumes(files, location, images.includes("Confluent"), warnings);
+  return location;
 }
 
 function findSuppliedId(
@@ -351,7 +391,7 @@ function planServerId(
 
 function planConfigFiles(container: Container, translation: Translation, id: string): PlannedFile[] {
   const { variables, images, image, confDir, configFile, list, location, addressTemplate } = container;
-  const { scripts, isWurstmeister } = container;
+  const { original, scripts, isWurstmeister } = container;
   const path = join(confDir, "zoo.cfg");
   if (configFile !== null) {
     reportOverriddenVariables(translation, configFile, variables.warnings);
@@ -373,7 +413,7 @@ function planConfigFiles(container: Container, translation: Translation, id: str
     dataLogDir: location.dataLogDir,
     ...defaultsByImage[image],
     // The member list can be a leftover in another image's format.
-    ...(location.image === "official" ? {} : defaultsByImage[location.image]),
+    ...(original === "official" ? {} : defaultsByImage[original]),
   });
   const hasList = list !== null && (list.image === "official" || list.lines.length > 1);
   completeClientPort(translation, { image, id, hasList }, variables.warnings);

@@ -3,11 +3,18 @@ import { join } from "node:path";
 import { logsInLogDirMarker } from "./confluentChecks.ts";
 import { findOtherLocations, listDir, wasUsed, type DataLocation } from "./dataLocation.ts";
 import { isOnUserVolume, isWithin, type ContainerFiles } from "./mounts.ts";
+import type { ImageName } from "./settingTables.ts";
 
 /*
  * A variant of the image declares the volumes of another image, so that Compose reattaches them in a swap.
  * It stores new data in those volumes only if the user provides no other place for it.
  */
+
+/** Returns the image that a value of ZABRA_IMAGE_VARIANT stands for. */
+export function findReplacedImage(variant = ""): ImageName | undefined {
+  if (variant === "confluent") return "Confluent";
+  return variant.startsWith("wurstmeister") ? "wurstmeister" : undefined;
+}
 
 /** Removes a variant's new, empty volumes from the mount points, because the user did not ask for them. */
 export function omitEmptyVariantVolumes(files: ContainerFiles, warnings: string[]): ContainerFiles {

@@ -21,6 +21,7 @@ import {
 import { parseMountInfo, type ContainerFiles } from "../../../../src/cli/container/mounts.ts";
 import { runFileOperation } from "../../../../src/cli/container/privileges.ts";
 import { planStart, type StartPlan } from "../../../../src/cli/container/startPlan.ts";
+import { findReplacedImage } from "../../../../src/cli/container/variants.ts";
 import { parseJaas } from "../../../../src/core/auth/sasl/jaasParser.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import { isSettingName } from "../../../../src/server/config/settingsTable.ts";
@@ -54,7 +55,7 @@ describe("the container's mount table", () => {
     const files = parseMountInfo(lines.join("\n"));
     expect([files.anonymousVolumes, files.mountPoints]).to.deep.equal([imageVolumes, confluentDirs]);
     expect(files.variantVolumes).to.deep.equal([]);
-    expect(parseMountInfo(lines.join("\n"), true).variantVolumes).to.deep.equal(confluentDirs);
+    expect(parseMountInfo(lines.join("\n"), "Confluent").variantVolumes).to.deep.equal(confluentDirs);
   });
 
   for (const [source, isAnonymous] of [
@@ -93,7 +94,9 @@ describe("the container start plan", () => {
   function getFiles(): ContainerFiles {
     const volumes = imageVolumes.map((dir) => join(root, dir));
     const anonymousVolumes = volumes.filter((dir) => !mountPoints.includes(dir));
-    return { root, mountPoints, anonymousVolumes, variantVolumes };
+    const variant = variantVolumes.at(0)?.includes("/opt/") === true ? "wurstmeister-3.4.6" : "confluent";
+    const variantImage = findReplacedImage(variantVolumes.length > 0 ? variant : undefined);
+    return { root, mountPoints, anonymousVolumes, variantVolumes, variantImage };
   }
 
   function write(path: string, contents: string | Buffer = ""): string {
@@ -163,6 +166,53 @@ describe("the container start plan", () => {
         expect(plan.warnings.join()).not.to.include("Confluent");
         expect(plan.notes.join()).to.include(`mount it at ${join(root, wurstmeisterDirs[1])}`);
       });
+
+    it("keeps the data of an ensemble that the original ignores out of the original's volume", () => {
+      declare(...wurstmeisterDirs);
+      const { getValue, plan } = start({ ZOO_MY_ID: "1", ZOO_SERVERS: officialList });
+      expect(getValue("dataDir")).to.equal("/data");
+      expect(plan.warnings.join()).to.match(/ZOO_SERVERS makes this server a member.*wurstmeister image/);
+    });
+
+    it("uses Confluent's volumes for an ensemble that both lists name", () => {
+      declare(...confluentDirs);
+      expect(getDirs(start({ ...confluentMember, ZOO_SERVERS: officialList }))).to.deep.equal(confluentDirs);
+    });
+
+    it("warns about a volume or a ZOO_DATA_DIR that it does not use", () => {
+      declare(...wurstmeisterDirs);
+      writeData(wurstmeisterDirs[1]);
+      expect(start({}).plan.warnings).to.deep.equal([]);
+      expect(start({ ZOO_DATA_DIR: join(root, "zk") }).plan.warnings.join()).to.match(
+        /ignoring ZOO_DATA_DIR/,
+      );
+      mount("/data");
+      expect(start({}).plan.warnings.join()).to.match(/ignoring the volume at \S*\/data, /);
+    });
+
+    it("stores all data in a dataLogDir if only that is on the user's volume", () => {
+      const logDir = "/opt/zookeeper-3.4.13/txn";
+      declare(wurstmeisterDirs[1]);
+      mount(wurstmeisterDirs[0], logDir);
+      const lines = [`dataDir=${join(root, wurstmeisterDirs[1])}`, `dataLogDir=${join(root, logDir)}`];
+      write(`${wurstmeisterDirs[0]}/zoo.cfg`, [...lines, "clientPort=2181"].join("\n"));
+      expect(getDirs(start({}))).to.deep.equal([logDir, logDir]);
+    });
+
+    it("ignores another image's port on a first start, as the original does", () => {
+      declare(...wurstmeisterDirs);
+      const { getValue, plan } = start({ ZOOKEEPER_CLIENT_PORT: "32181" });
+      expect(getValue("clientPort")).to.equal("2181");
+      expect(plan.warnings.join()).to.include("ignoring ZOOKEEPER_CLIENT_PORT");
+    });
+
+    it("keeps wurstmeister's purge and closes the AdminServer with data in /data", () => {
+      declare(...wurstmeisterDirs);
+      mount("/data");
+      const { getValue, plan } = start({});
+      expect([getValue("dataDir"), getValue("autopurge.purgeInterval")]).to.deep.equal(["/data", "1"]);
+      expect(plan.exports["SERVER_JVMFLAGS"]).to.contain("serverAddress=127.0.0.1");
+    });
 
     it("keeps using an anonymous /data that the default image has used", () => {
       declare(...confluentDirs);
@@ -322,6 +372,7 @@ describe("the container start plan", () => {
     [{ ZOO_ENABLE_AUTH: "yes" }, /anonymous clients can connect/],
     [{ ZOO_TLS_CLIENT_KEYSTORE_FILE: "/a" }, /ZOO_TLS_CLIENT_ENABLE is not set/],
     [{ LOG_LEVEL: "verbose" }, /ignoring LOG_LEVEL/],
+    [{ ...bitnami, ...confluentMember }, /ZOOKEEPER_SERVERS makes this server a member.*Bitnami image/],
   ];
   for (const [env, pattern] of warnedStarts)
     it(`starts with a warning with ${JSON.stringify(env)}`, () => {
