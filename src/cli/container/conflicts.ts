@@ -4,7 +4,7 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigFile } from "./configFile.ts";
 import { hasData, hasEpoch, hasLogs, isSameDir, type DataLocation } from "./dataLocation.ts";
 import { isEnsembleIgnored, type MemberList } from "./members.ts";
-import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
+import { isOnUserVolume, isWithin, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
 import { unquote, type Variables } from "./variables.ts";
 
@@ -63,7 +63,8 @@ export function assertListApplies(
     /;|clientPort=/.test([...list.lines, variables.peek("ZOO_CFG_EXTRA")].join());
   const isConfirmed = hasEpoch(dataDir) || existsSync(join(dataDir, joinMarker));
   const isOtherImage =
-    image !== "Confluent" && (namesPort || hasData(dataDir) || isOnUserVolume(files, dataDir));
+    (files.variantImage ?? image) !== "Confluent" &&
+    (namesPort || hasData(dataDir) || isOnUserVolume(files, dataDir));
   const reason = "ZOO_SERVERS lists an ensemble, but the ZOOKEEPER_* variables describe a standalone server";
   const hint =
     "if the service was written for Confluent's image, remove ZOO_SERVERS, which that image ignores. " +
@@ -78,32 +79,35 @@ export function warnAboutIgnoredList(
   list: MemberList,
   possibleImages: readonly ImageName[],
 ): void {
-  const other = possibleImages.find(
-    (image) => image !== "official" && isEnsembleIgnored(image, variables, list),
-  );
+  const other = possibleImages.find((image) => isEnsembleIgnored(image, variables, list));
   if (other !== undefined)
     variables.warnings.push(
       `${list.variable} makes this server a member of an ensemble, although the ${other} image ignores that ` +
-        "variable. To run a standalone server as that image does, remove the variable. Do not return to that " +
-        "image with an ensemble's data, because each member would continue as a separate server",
+        "variable. If this service ran as a standalone server on that image, remove the variable. Do not " +
+        "move an ensemble to that image, because each member would continue as a separate server",
     );
 }
 
-/** Warns if the user provided the official data directory, but the data is elsewhere. */
-export function warnAboutUnusedOfficialDir(
+/** Warns if the user provided a directory of the official image, but the server uses another. */
+export function warnAboutUnusedOfficialDirs(
   files: ContainerFiles,
   official: DataLocation,
   { dataDir, dataLogDir }: DataLocation,
   warnings: string[],
 ): void {
-  const isExplicit = official.dataDir !== join(files.root, "data");
-  if (!isExplicit && !isOnUserVolume(files, official.dataDir)) return;
-  if ([dataDir, dataLogDir].some((dir) => isSameDir(dir, official.dataDir))) return;
-  const source = isExplicit ? `ZOO_DATA_DIR=${official.dataDir}` : `the volume at ${official.dataDir}`;
-  warnings.push(
-    `ignoring ${source}, because the server uses ${dataDir}. Unless that directory is on a named volume or ` +
-      "on the host, `docker compose down` detaches the data",
-  );
+  for (const [variable, defaultName, dir, usedDir] of [
+    ["ZOO_DATA_DIR", "data", official.dataDir, dataDir],
+    ["ZOO_DATA_LOG_DIR", "datalog", official.dataLogDir, dataLogDir],
+  ]) {
+    const isExplicit = dir !== join(files.root, defaultName);
+    if (!isExplicit && !isOnUserVolume(files, dir)) continue;
+    if ([dataDir, dataLogDir].some((used) => isSameDir(used, dir) || isWithin(used, dir))) continue;
+    warnings.push(
+      `ignoring ${isExplicit ? `${variable}=${dir}` : `the volume at ${dir}`}, because the server uses ` +
+        `${usedDir}. Unless that directory is on a named volume or on the host, \`docker compose down\` ` +
+        "detaches the data",
+    );
+  }
 }
 
 const portVariables = [
@@ -148,6 +152,10 @@ export function discardForeignPorts(
           "if your clients use port 2181, remove the variable",
       );
   }
-  const isMixed = [...images, ...ports.map((entry) => entry.image)].some((other) => other !== image);
-  return isFirstStart && isMixed && files.variantImage === undefined ? [marker] : [];
+  // In a variant, the marker keeps the original's port for a later change to the default image.
+  const isMixed =
+    files.variantImage === undefined
+      ? [...images, ...ports.map((entry) => entry.image)].some((other) => other !== image)
+      : ownPort !== undefined && image !== location.image;
+  return isFirstStart && isMixed ? [marker] : [];
 }

@@ -20,7 +20,7 @@ import {
   discardForeignPorts,
   joinMarker,
   warnAboutIgnoredList,
-  warnAboutUnusedOfficialDir,
+  warnAboutUnusedOfficialDirs,
 } from "./conflicts.ts";
 import { assertNoTemplate, checkConfluentLogs, warnAboutAnonymousVolumes } from "./confluentChecks.ts";
 import { assertJaasFileExists, findJaasFiles, listCredentialFiles } from "./credentialFiles.ts";
@@ -120,7 +120,7 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   const variables = new Variables(env);
   const containerFiles = omitEmptyVariantVolumes(mountedFiles, variables.warnings);
   const container = inspectContainer(variables, containerFiles);
-  const { images, list, location, configFile, isWurstmeister } = container;
+  const { images, original, list, location, configFile, isWurstmeister } = container;
   const scripts = container.scripts.map(({ text }) => text);
   const isTranslated = configFile === null && container.addressTemplate === undefined;
   const markers = isTranslated ? discardForeignPorts(containerFiles, variables, images, location) : [];
@@ -129,7 +129,7 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   if (isTranslated && list !== null) {
     if (images.includes("Confluent") && isEnsembleIgnored("Confluent", variables, list))
       assertListApplies(containerFiles, variables, list, location);
-    else warnAboutIgnoredList(variables, list, [container.original, ...images]);
+    else warnAboutIgnoredList(variables, list, original === "official" ? images : [original]);
   }
   if (configFile?.image !== "official") markers.push(...checkConfluentLogs(location, variables));
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
@@ -296,7 +296,7 @@ function locateData(
     warnings.push(
       `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume that you mounted`,
     );
-  warnAboutUnusedOfficialDir(files, official, location, warnings);
+  warnAboutUnusedOfficialDirs(files, official, location, warnings);
   const isEmpty = !hasData(location.dataDir) && !hasLogs(location.dataLogDir);
   if (isEmpty && (variantImage ?? location.image) !== "wurstmeister")
     warnAboutAnonymousVolumes(files, location, images.includes("Confluent"), warnings);

@@ -179,6 +179,33 @@ describe("the container start plan", () => {
       expect(getDirs(start({ ...confluentMember, ZOO_SERVERS: officialList }))).to.deep.equal(confluentDirs);
     });
 
+    it("rejects a leftover ZOO_SERVERS instead of waiting for a quorum", () => {
+      declare(...confluentDirs);
+      const servers = officialList.replaceAll(":2", ":2;2181");
+      expect(() => start({ ...confluent, ZOO_SERVERS: servers })).to.throw(/describe a standalone server/);
+    });
+
+    it("does not question the original's member list because of another image's variable", () => {
+      declare(...confluentDirs);
+      expect(start({ ...bitnami, ...confluentMember }).plan.warnings.join()).not.to.include("Bitnami image");
+    });
+
+    it("does not call a volume ignored if the data is in a subdirectory", () => {
+      mount("/data", wurstmeisterDirs[0]);
+      write(`${wurstmeisterDirs[0]}/zoo.cfg`, `dataDir=${join(root, "data/zookeeper")}\nclientPort=2181\n`);
+      expect(start({}).plan.warnings).to.deep.equal([]);
+    });
+
+    it("keeps its port after a change to the default image", () => {
+      const env = { ZOOKEEPER_CLIENT_PORT: "32181" };
+      declare(...confluentDirs);
+      mount("/data", "/datalog");
+      start(env);
+      writeData("/data", "/datalog");
+      [mountPoints, variantVolumes] = [mountPoints.filter((path) => !variantVolumes.includes(path)), []];
+      expect(start(env).getValue("clientPort")).to.equal("32181");
+    });
+
     it("warns about a volume or a ZOO_DATA_DIR that it does not use", () => {
       declare(...wurstmeisterDirs);
       writeData(wurstmeisterDirs[1]);
@@ -186,8 +213,10 @@ describe("the container start plan", () => {
       expect(start({ ZOO_DATA_DIR: join(root, "zk") }).plan.warnings.join()).to.match(
         /ignoring ZOO_DATA_DIR/,
       );
-      mount("/data");
-      expect(start({}).plan.warnings.join()).to.match(/ignoring the volume at \S*\/data, /);
+      mount("/data", "/datalog");
+      expect(start({}).plan.warnings.join()).to.match(
+        /the volume at \S*\/data, .*the volume at \S*\/datalog, /,
+      );
     });
 
     it("stores all data in a dataLogDir if only that is on the user's volume", () => {
