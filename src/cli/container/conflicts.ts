@@ -63,7 +63,7 @@ export function assertListApplies(
     /;|clientPort=/.test([...list.lines, variables.peek("ZOO_CFG_EXTRA")].join());
   const isConfirmed = hasEpoch(dataDir) || existsSync(join(dataDir, joinMarker));
   const isOtherImage =
-    (files.variantImage ?? image) !== "Confluent" &&
+    ![files.variantImage, image].includes("Confluent") &&
     (namesPort || hasData(dataDir) || isOnUserVolume(files, dataDir));
   const reason = "ZOO_SERVERS lists an ensemble, but the ZOOKEEPER_* variables describe a standalone server";
   const hint =
@@ -101,7 +101,8 @@ export function warnAboutUnusedOfficialDirs(
   ]) {
     const isExplicit = dir !== join(files.root, defaultName);
     if (!isExplicit && !isOnUserVolume(files, dir)) continue;
-    if ([dataDir, dataLogDir].some((used) => isSameDir(used, dir) || isWithin(used, dir))) continue;
+    if ([dataDir, dataLogDir].some((used) => isSameDir(used, dir) || (!isExplicit && isWithin(used, dir))))
+      continue;
     warnings.push(
       `ignoring ${isExplicit ? `${variable}=${dir}` : `the volume at ${dir}`}, because the server uses ` +
         `${usedDir}. Unless that directory is on a named volume or on the host, \`docker compose down\` ` +
@@ -135,11 +136,19 @@ export function discardForeignPorts(
   const ownPort = ports.find((entry) => entry.image === image)?.port;
   const marker = join(dataDir, mixedVariablesMarker);
   const isFirstStart = !hasData(dataDir) && !hasLogs(dataLogDir);
+  // Without its own port variable, Confluent's image opens only the TLS port.
+  const isTlsOnly =
+    image === "Confluent" &&
+    ownPort === undefined &&
+    variables.peek("ZOOKEEPER_SECURE_CLIENT_PORT") !== undefined;
   const isSettled =
-    files.variantImage !== undefined || ownPort !== undefined || (!isFirstStart && !existsSync(marker));
+    files.variantImage !== undefined ||
+    isTlsOnly ||
+    ownPort !== undefined ||
+    (!isFirstStart && !existsSync(marker));
   const subject = files.variantImage === undefined ? dataDir : "this service";
   for (const { name, port, image: owner } of ports) {
-    if (port === (ownPort ?? "2181")) continue;
+    if (port === (ownPort ?? (isTlsOnly ? null : "2181"))) continue;
     if (isSettled) {
       variables.discard(name);
       variables.warnings.push(

@@ -196,6 +196,13 @@ describe("the container start plan", () => {
       expect(start({}).plan.warnings).to.deep.equal([]);
     });
 
+    it("opens no plaintext port beside Confluent's TLS port because of a leftover ZOO_PORT", () => {
+      declare(...confluentDirs);
+      const plan = planStart({ ZOOKEEPER_SECURE_CLIENT_PORT: "2281", ZOO_PORT: "2181" }, getFiles());
+      expect(plan.files.map(({ contents }) => String(contents)).join("")).not.to.include("2181");
+      expect(plan.warnings.join()).to.include("ignoring ZOO_PORT");
+    });
+
     it("keeps its port after a change to the default image", () => {
       const env = { ZOOKEEPER_CLIENT_PORT: "32181" };
       declare(...confluentDirs);
