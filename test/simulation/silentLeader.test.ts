@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { CreateSessionRequest } from "../../protocol/records/client.ts";
+import { PeerState } from "../../protocol/records/election.ts";
 import { defaultEnsembleConfig } from "../harness/defaultOptions.ts";
 import { IdleEnsemble } from "./ensemble/idleEnsemble.ts";
 
@@ -126,6 +127,25 @@ describe("silent leader detection", () => {
       ).to.not.include(false);
     }
   });
+
+  for (const role of ["follower", "leader"] as const)
+    it(`keeps the role of ${role} despite a late reply that names the former leader, as ZooKeeper can send`, async () => {
+      const { ensemble, leader, followers } = await setUp();
+      const [receiver, sender] = role === "follower" ? followers : followers.toReversed();
+      const peer = receiver.peer ?? expect.fail("no peer");
+      const lateReply = { ...peer.currentVote, state: PeerState.FOLLOWING, version: 2, config: null };
+      leader.kill(false);
+      while (peer.state === PeerState.LOOKING || peer.currentVote.leader === leader.sid)
+        await ensemble.advance(0.05);
+      const { electionEpoch } = peer.currentVote;
+      receiver.handleInput(() => peer.handleNotification(sender.sid, lateReply));
+      await ensemble.advance(500);
+      expect([receiver.core?.role.kind === "leader", receiver.core !== null]).to.deep.equal([
+        role === "leader",
+        true,
+      ]);
+      expect(peer.currentVote.electionEpoch).to.equal(electionEpoch);
+    });
 
   it("counts a voter that has long been looking for a leader", async () => {
     const { ensemble, leader, followers, findSuccessor } = await setUp();
