@@ -74,6 +74,7 @@ export class VerifiedLoad {
    */
   async #setQuota(): Promise<void> {
     const quotaPath = `/zookeeper/quota/${this.writers[0].name}`;
+    await this.members[0].waitUntilServing();
     const client = await RawClient.openSession(this.members[0].port, 60_000);
     try {
       await client.create(quotaPath);
