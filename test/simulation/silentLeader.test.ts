@@ -133,7 +133,12 @@ describe("silent leader detection", () => {
       const { ensemble, leader, followers } = await setUp();
       const [receiver, sender] = role === "follower" ? followers : followers.toReversed();
       const peer = receiver.peer ?? expect.fail("no peer");
-      const lateReply = { ...peer.currentVote, state: PeerState.FOLLOWING, version: 2, config: null };
+      const lateReply = { ...peer.currentVote, state: PeerState.FOLLOWING, version: 2, config: "" };
+      // The sender ran Zabra before a rollback.
+      receiver.handleInput(() => {
+        peer.handleNotification(sender.sid, { ...lateReply, version: 0x2_0002 });
+        peer.onElectionConnectionLost(sender.sid);
+      });
       leader.kill(false);
       while (peer.state === PeerState.LOOKING || peer.currentVote.leader === leader.sid)
         await ensemble.advance(0.05);
