@@ -295,7 +295,8 @@ export class FastLeaderElection {
     if (!isPeerState(notification.state)) return;
     // An observer proposes no leader while it tries the observer masters, which does not withdraw its vote.
     const isRetrying = notification.leader === noVote && !this.#configs.committed.votingMembers.has(sid);
-    if (this.#isLooking() || !isRetrying) this.#latestLeaderBySid.set(sid, notification.leader);
+    if ((this.#isLooking() || !isRetrying) && !this.#canBeLateReply(notification))
+      this.#latestLeaderBySid.set(sid, notification.leader);
     if (!this.#isLooking()) {
       if (notification.state === PeerState.LOOKING) this.#earlyVotes.put(sid, notification, nowMs);
       return;
@@ -455,7 +456,7 @@ export class FastLeaderElection {
   #drainSelfNotifications(nowMs: number): void {
     while (this.#selfNotifications.length > 0 && this.#isLooking()) {
       const [notification] = this.#selfNotifications.splice(0, 1);
-      this.#countVote(this.#electionState.sid, notification, nowMs);
+      this.#countVote(this.#electionState.sid, { ...notification, senderConfig: null }, nowMs);
     }
     this.#selfNotifications = [];
     this.#deferredCandidacy?.updateDeadline(this.#proposal !== noCandidate, this.#configs, nowMs);
@@ -513,8 +514,8 @@ export class FastLeaderElection {
       : this.#currentVote;
   }
 
-  #countVote(sid: bigint, notification: Notification, nowMs: number): void {
-    if (this.#withdrawsSupport(notification)) {
+  #countVote(sid: bigint, notification: ReceivedNotification, nowMs: number): void {
+    if (this.#withdrawsSupport(notification) && !this.#canBeLateReply(notification)) {
       this.#roundVotes.delete(sid);
       this.#isFinalizing &&= this.#roundVotes.hasQuorumFor(this.#toVote(this.#proposal), this.#configs);
       this.#isFinalizing &&= this.conflictingVoters.length === 0;
@@ -539,6 +540,11 @@ export class FastLeaderElection {
         this.#countOutOfElectionVote(sid, notification, notification.state);
         return;
     }
+  }
+
+  /** Returns true if the notification may predate the sender's vote in this round, which then still holds. */
+  #canBeLateReply({ canBeLate, state, electionEpoch }: ReceivedNotification): boolean {
+    return canBeLate === true && state !== PeerState.LOOKING && electionEpoch < this.#logicalClock;
   }
 
   /** Returns true if the sender has joined another leader, or proposes a server of its own member list. */
