@@ -152,29 +152,26 @@ describe("silent leader detection", () => {
       expect(peer.currentVote.electionEpoch).to.equal(electionEpoch);
     });
 
-  for (const name of ["FOLLOWING", "LEADING"] as const)
-    it(`keeps a vote despite a late ${name} reply during the finalize wait`, async () => {
-      const { ensemble, leader, followers } = await setUp({ leaderTimeoutMs: 0 });
-      const [sender, receiver] = followers;
-      const peer = receiver.peer ?? expect.fail("no peer");
-      const lateReply = { ...peer.currentVote, state: PeerState[name], version: 2, config: "" };
-      // Without a write, the reply would carry a better proposal.
-      const body = CreateSessionRequest.encode({ timeOut: 40_000 });
-      leader.core?.leaderWrites?.propose(OpCode.createSession, 77n, body, null);
-      await ensemble.advance(2000);
-      ensemble.isolate(leader.sid);
-      while (followers.some((follower) => follower.peer?.state !== PeerState.LOOKING))
-        await ensemble.advance(10);
-      await ensemble.advance(50);
-      expect(peer.state).to.equal(PeerState.LOOKING);
-      // Only the vote that has already arrived can elect the receiver.
-      ensemble.isolate(sender.sid);
-      receiver.handleInput(() => peer.handleNotification(sender.sid, lateReply));
-      await ensemble.advance(210);
-      expect(peer.state).to.equal(PeerState.LEADING);
-      await ensemble.advance(5000);
-      expect(peer.state).to.equal(PeerState.LEADING);
-    });
+  it("leads after one finalize wait despite a late reply", async () => {
+    const { ensemble, leader, followers } = await setUp({ leaderTimeoutMs: 0 });
+    const [sender, receiver] = followers;
+    const peer = receiver.peer ?? expect.fail("no peer");
+    const lateReply = { ...peer.currentVote, state: PeerState.FOLLOWING, version: 2, config: "" };
+    // Without a write, the reply would carry a better proposal.
+    const body = CreateSessionRequest.encode({ timeOut: 40_000 });
+    leader.core?.leaderWrites?.propose(OpCode.createSession, 77n, body, null);
+    await ensemble.advance(2000);
+    // The receiver loses the leader first, so its resend interval has grown when the sender votes.
+    ensemble.network.partition(leader.sid, receiver.sid);
+    await ensemble.advance(4000);
+    ensemble.isolate(leader.sid);
+    while (sender.peer?.state !== PeerState.LOOKING) await ensemble.advance(10);
+    await ensemble.advance(50);
+    expect(peer.state).to.equal(PeerState.LOOKING);
+    receiver.handleInput(() => peer.handleNotification(sender.sid, lateReply));
+    await ensemble.advance(220);
+    expect(peer.state).to.equal(PeerState.LEADING);
+  });
 
   it("counts a voter that has long been looking for a leader", async () => {
     const { ensemble, leader, followers, findSuccessor } = await setUp();

@@ -295,8 +295,7 @@ export class FastLeaderElection {
     if (!isPeerState(notification.state)) return;
     // An observer proposes no leader while it tries the observer masters, which does not withdraw its vote.
     const isRetrying = notification.leader === noVote && !this.#configs.committed.votingMembers.has(sid);
-    if ((this.#isLooking() || !isRetrying) && !this.#canBeLateReply(notification))
-      this.#latestLeaderBySid.set(sid, notification.leader);
+    if (this.#isLooking() || !isRetrying) this.#latestLeaderBySid.set(sid, notification.leader);
     if (!this.#isLooking()) {
       if (notification.state === PeerState.LOOKING) this.#earlyVotes.put(sid, notification, nowMs);
       return;
@@ -456,7 +455,7 @@ export class FastLeaderElection {
   #drainSelfNotifications(nowMs: number): void {
     while (this.#selfNotifications.length > 0 && this.#isLooking()) {
       const [notification] = this.#selfNotifications.splice(0, 1);
-      this.#countVote(this.#electionState.sid, { ...notification, senderConfig: null }, nowMs);
+      this.#countVote(this.#electionState.sid, notification, nowMs);
     }
     this.#selfNotifications = [];
     this.#deferredCandidacy?.updateDeadline(this.#proposal !== noCandidate, this.#configs, nowMs);
@@ -514,9 +513,10 @@ export class FastLeaderElection {
       : this.#currentVote;
   }
 
-  #countVote(sid: bigint, notification: ReceivedNotification, nowMs: number): void {
-    if (this.#withdrawsSupport(notification) && !this.#canBeLateReply(notification)) {
-      this.#roundVotes.delete(sid);
+  #countVote(sid: bigint, notification: Notification, nowMs: number): void {
+    if (this.#withdrawsSupport(notification)) {
+      if (this.#roundVotes.delete(sid) && notification.electionEpoch < this.#logicalClock)
+        this.#requestCurrentVote(sid, notification.electionEpoch);
       this.#isFinalizing &&= this.#roundVotes.hasQuorumFor(this.#toVote(this.#proposal), this.#configs);
       this.#isFinalizing &&= this.conflictingVoters.length === 0;
     }
@@ -542,9 +542,13 @@ export class FastLeaderElection {
     }
   }
 
-  /** Returns true if the notification may predate the sender's vote in this round, which then still holds. */
-  #canBeLateReply({ canBeLate, state, electionEpoch }: ReceivedNotification): boolean {
-    return canBeLate === true && state !== PeerState.LOOKING && electionEpoch < this.#logicalClock;
+  /**
+   * Asks a voter whether its reply from an earlier round is outdated. ZooKeeper replies in a separate thread,
+   * so that reply can arrive after its new vote. A LOOKING voter answers only a vote from an earlier round.
+   * The vote of this round follows, so that it remains this server's latest one.
+   */
+  #requestCurrentVote(sid: bigint, earlierRound: bigint): void {
+    for (const round of [earlierRound, this.#logicalClock]) this.#send(sid, this.#proposal, round);
   }
 
   /** Returns true if the sender has joined another leader, or proposes a server of its own member list. */

@@ -109,11 +109,6 @@ export interface ElectionListener {
  */
 export interface ReceivedNotification extends Notification {
   readonly senderConfig: ElectionConfig | null;
-  /**
-   * True if the sender may run ZooKeeper, which replies in a separate thread. A reply that names its former
-   * leader can therefore arrive after its new vote.
-   */
-  readonly canBeLate?: boolean;
 }
 
 /**

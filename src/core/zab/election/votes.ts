@@ -59,8 +59,9 @@ export class VoteTracker {
     return [...this.#voteBySid.values()].filter(({ state }) => state === PeerState.LOOKING);
   }
 
-  delete(sid: bigint): void {
-    this.#voteBySid.delete(sid);
+  /** Returns true if the server had a vote. */
+  delete(sid: bigint): boolean {
+    return this.#voteBySid.delete(sid);
   }
 
   clear(): void {

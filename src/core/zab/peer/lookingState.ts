@@ -184,16 +184,12 @@ export class LookingState {
     this.#readOnlyService.onRoleEnd(server);
   }
 
-  /**
-   * Handles a notification from `sid`. The caller must call `applyDecision` afterward.
-   *
-   * @param canBeLate See `ReceivedNotification`.
-   */
-  handleNotification(sid: bigint, notification: Notification, canBeLate: boolean): void {
+  /** Handles a notification from `sid`. The caller must call `applyDecision` afterward. */
+  handleNotification(sid: bigint, notification: Notification): void {
     const { clock } = this.#deps;
     this.voteSender.onNotificationReceived(clock.monotonicMs);
     const senderConfig = this.#configCache.parse(notification.config);
-    this.election.handleNotification(sid, { ...notification, senderConfig, canBeLate }, clock.monotonicMs);
+    this.election.handleNotification(sid, { ...notification, senderConfig }, clock.monotonicMs);
   }
 
   /** Runs the timers that are due. The caller must call `applyDecision` afterward. */

@@ -169,6 +169,17 @@ describe("FastLeaderElection", () => {
     expect(peer.decisions).to.deep.equal([]);
   });
 
+  it("asks once for the current vote of a server whose reply from an earlier round may be late", () => {
+    const peer = new TestPeer(2n).startElection();
+    const reply = { leader: 3n, zxid: 0n, electionEpoch: 0n, state: PeerState.FOLLOWING };
+    peer.receive(1n, { leader: 2n });
+    peer.takeSent();
+    peer.receive(1n, reply, 10);
+    expect(peer.takeSent()).to.deep.equal(["1: 2 5 0 1", "1: 2 5 1 1"]);
+    peer.receive(1n, reply, 11);
+    expect(peer.takeSent()).to.deep.equal([]);
+  });
+
   it("does not lead without a database, even if former followers still vote for it", () => {
     for (const [options, decisions] of [
       [{}, [[PeerState.LEADING, 2n]]],
