@@ -490,7 +490,7 @@ await checkSwap(
 );
 
 await checkSwap(
-  "wurstmeister: standalone data joins an ensemble only after the documented steps",
+  "wurstmeister: standalone data joins an ensemble only after the documented steps, also after a rollback",
   async () => {
     const getDir = (id: number): string => join(tempDir, `member${id}`);
     const getVolumes = (id: number): string[] => [`${getDir(id)}:/opt/zookeeper-3.4.13/data`];
@@ -514,7 +514,23 @@ await checkSwap(
     }
     await up("zoo3", getService(3));
     await expectZnode(await up("zoo2", getService(2)), "/retained");
-    await expectZnode(await up("zoo1", getService(1)), "/retained");
+    await write(await up("zoo1", getService(1)), "/retained/member");
+    await expectZnode(await up("zoo1", getService(1)), "/retained/member");
+    // As after a rollback, a standalone server continues the member's data.
+    await write(await up("zoo1", { volumes: getVolumes(1) }), "/separate");
+    await podman("rm", "--all", "--force", "--volumes", "--time=0");
+    await assert.rejects(
+      run(["podman", "run", "--timeout=60", ...buildRunArgs("zoo1", getService(1))]),
+      /this member did not write/,
+    );
+    for (const id of [2, 3]) {
+      rmSync(join(getDir(id), "version-2"), { recursive: true });
+      cpSync(join(getDir(1), "version-2"), join(getDir(id), "version-2"), { recursive: true });
+    }
+    for (const id of [1, 2, 3]) rmSync(join(getDir(id), "lastMemberLog"));
+    await up("zoo3", getService(3));
+    await expectZnode(await up("zoo2", getService(2)), "/separate");
+    await expectZnode(await up("zoo1", getService(1)), "/separate");
   },
 );
 

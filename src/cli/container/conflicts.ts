@@ -5,6 +5,7 @@ import type { ConfigFile } from "./configFile.ts";
 import { hasData, hasEpoch, hasLogs, isSameDir, type DataLocation } from "./dataLocation.ts";
 import { isEnsembleIgnored, type MemberList } from "./members.ts";
 import { isOnUserVolume, isWithin, type ContainerFiles } from "./mounts.ts";
+import { joinMarker } from "./separateServers.ts";
 import type { ImageName } from "./settingTables.ts";
 import { unquote, type Variables } from "./variables.ts";
 
@@ -12,9 +13,6 @@ import { unquote, type Variables } from "./variables.ts";
  * The entry point cannot see which image a service was written for. These checks handle services that mix
  * the files, volumes or variables of several images, of which the previous image read only its own.
  */
-
-/** The file with which the operator confirms that all members have the same data. */
-export const joinMarker = "joinEnsemble";
 
 /** The file that shows that the data has been served with another image's variables since the first start. */
 const mixedVariablesMarker = "mixedVariables";

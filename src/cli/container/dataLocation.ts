@@ -2,7 +2,7 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { isOnUserVolume, isOnVolume, isWithin, type ContainerFiles } from "./mounts.ts";
+import { isOnTmpfs, isOnUserVolume, isOnVolume, isWithin, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
 
 export interface DataLocation {
@@ -68,7 +68,7 @@ export function hasWurstmeisterMount({ root, mountPoints }: ContainerFiles): boo
 export function restrictToVolumes(files: ContainerFiles, location: DataLocation): DataLocation | null {
   const { image, dataDir, dataLogDir } = location;
   if (!isOnVolume(files, dataDir) && !hasData(dataDir))
-    return hasLogs(dataLogDir) || isOnUserVolume(files, dataLogDir)
+    return hasLogs(dataLogDir) || (isOnUserVolume(files, dataLogDir) && !isOnTmpfs(files, dataLogDir))
       ? { image, dataDir: dataLogDir, dataLogDir }
       : null;
   return isOnVolume(files, dataLogDir) || hasLogs(dataLogDir)
@@ -87,6 +87,8 @@ const listDataFiles = (dir: string): string[] => listDir(join(dir, "version-2"))
 const listLogZxids = (dir: string): bigint[] =>
   listDataFiles(dir).flatMap((name) => parseLogName(name) ?? []);
 export const hasLogs = (dir: string): boolean => listLogZxids(dir).length > 0;
+export const findLastLogZxid = (dir: string): bigint =>
+  listLogZxids(dir).reduce((a, b) => (a > b ? a : b), 0n);
 export const hasSnapshots = (dir: string): boolean =>
   listDataFiles(dir).some((name) => parseSnapshotName(name) !== null);
 export const hasEpoch = (dir: string): boolean => listDataFiles(dir).includes("currentEpoch");

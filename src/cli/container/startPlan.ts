@@ -1,4 +1,4 @@
-import { existsSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import type { Environment } from "../../server/config/settingsStore.ts";
@@ -18,7 +18,6 @@ import {
   assertConfigFileApplies,
   assertListApplies,
   discardForeignPorts,
-  joinMarker,
   warnAboutIgnoredList,
   warnAboutUnusedOfficialDirs,
 } from "./conflicts.ts";
@@ -28,7 +27,6 @@ import {
   findImageOfDataDir,
   findOtherLocations,
   hasData,
-  hasEpoch,
   hasLogs,
   hasOnlyCompleteLogs,
   hasWurstmeisterMount,
@@ -48,6 +46,7 @@ import {
 } from "./members.ts";
 import type { ContainerFiles } from "./mounts.ts";
 import { applyScaling } from "./scaling.ts";
+import { assertCanJoin, checkLastMemberLog, formatMergeHint } from "./separateServers.ts";
 import { buildImageFlags, getWhitelistOption, readLogLevel, selectOptionVariables } from "./serverOptions.ts";
 import { defaultsByImage, officialSettings, type ImageName } from "./settingTables.ts";
 import { reportUnknownVariables } from "./unknownVariables.ts";
@@ -133,6 +132,8 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   }
   if (configFile?.image !== "official") markers.push(...checkConfluentLogs(location, variables));
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
+  if (isTranslated && list !== null && isEnsembleIgnored(location.image, variables, list))
+    files.push(...checkLastMemberLog(location, list));
   const logDir = variables.get("ZOO_LOG_DIR") ?? join(containerFiles.root, "logs");
   const flags = buildImageFlags(variables, isWurstmeister ? "127.0.0.1" : "0.0.0.0");
   const jaasFile = files.find(({ isSecret }) => isSecret === true);
@@ -319,39 +320,6 @@ function findSuppliedId(
   return null;
 }
 
-/**
- * Throws if standalone data would join an ensemble whose member list the data's image did not read. The other
- * members then probably ran as separate servers, and an election would discard the data of all but one.
- */
-function assertCanJoin({ list, location, configFile }: Container): void {
-  const { image, dataDir, dataLogDir } = location;
-  // A server that had no clients leaves no logs. An emptied member differs from it by its myid file.
-  const hadServer = hasLogs(dataLogDir) || (wasUsed(dataDir) && !existsSync(join(dataDir, "myid")));
-  if (!hadServer || hasEpoch(dataDir) || existsSync(join(dataDir, joinMarker))) return;
-  // /conf/zoo.cfg names its own data directory, whichever image that path resembles.
-  if (configFile?.image === "official" || (configFile?.image ?? list?.image ?? "official") === image) return;
-  const source = configFile?.path ?? list?.variable ?? "ZOO_CFG_EXTRA";
-  throw new ZabraError(
-    `${source} lists an ensemble, but ${dataDir} contains the data of a standalone server, whose image ` +
-      "did not read that list",
-    `${formatMergeHint(dataDir)}. To keep the servers separate instead, remove the member list`,
-  );
-}
-
-/**
- * Returns the steps that turn separate servers into an ensemble. Every member gets a copy, because emptied
- * members could form a quorum first, and their leader would then overwrite the remaining data.
- */
-function formatMergeHint(dataDir: string): string {
-  return (
-    "if the containers ran as separate servers, their data cannot be merged. Stop all members, back up their " +
-    "data, and choose the data to keep. Replace the version-2 directories of every other member with copies " +
-    `of that data. On each member, write its ID to ${join(dataDir, "myid")}, and create the empty file ` +
-    `${join(dataDir, joinMarker)}. Start no member before all have the same data, because empty members ` +
-    "can form a quorum and discard it. Then check your znodes on each member with zkCli.sh"
-  );
-}
-
 /** Returns the server ID, and the myid file if it must be written. */
 function planServerId(
   container: Container,
@@ -372,7 +340,7 @@ function planServerId(
       "ZOOKEEPER_SERVERS requires ZOOKEEPER_SERVER_ID",
       "set it to this server's position in the list, starting at 1",
     );
-  if (isEnsemble) assertCanJoin(container);
+  if (isEnsemble) assertCanJoin(location, list, configFile);
   // As in the official image, ZOO_MY_ID never replaces the file. The server warns if they differ.
   if (requested === null || requested.variable === "ZOO_MY_ID" || addressTemplate !== undefined)
     return storedId === undefined ? write(variables.peek("ZOO_MY_ID") ?? "1") : { id: storedId, files: [] };

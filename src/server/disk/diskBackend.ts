@@ -5,6 +5,7 @@ import { buildStorageOptions } from "../config/storageConfig.ts";
 import { DirectoryLock, findFileId, resolveExistingPart } from "./directoryLock.ts";
 import { createTimedFileSystem, type OpenLogs } from "./fsyncTiming.ts";
 import { createGzipDeflater, createGzipInflater } from "./gzip.ts";
+import { recordMemberLogs } from "./lastMemberLog.ts";
 import { createFileSystem, nodeFileSystem } from "./nodeFileSystem.ts";
 import { createSlicePacer } from "./snapshotPacing.ts";
 
@@ -51,10 +52,11 @@ export function createStorage(
     listener.warn(message),
   ),
 ): DiskStorage {
+  const disk = config.ensemble === null ? fileSystem : recordMemberLogs(fileSystem, config.disk.dataDir);
   return new DiskStorage(
     buildStorageOptions(config),
     {
-      fileSystem: createTimedFileSystem(fileSystem, onSync, openLogs),
+      fileSystem: createTimedFileSystem(disk, onSync, openLogs),
       random: Math.random,
       waitForNextSlice: createSlicePacer(),
       createDeflater: createGzipDeflater,

@@ -58,6 +58,14 @@ describe("the container's mount table", () => {
     expect(parseMountInfo(lines.join("\n"), "Confluent").variantVolumes).to.deep.equal(confluentDirs);
   });
 
+  it("distinguishes the container's tmpfs from a directory within the host's", () => {
+    const lines = [
+      "30 20 0:1 / /own rw shared:1 - tmpfs tmpfs rw",
+      "31 20 0:2 /zk /host rw - tmpfs tmpfs rw",
+    ];
+    expect(parseMountInfo(lines.join("\n")).tmpfsMounts).to.deep.equal(["/own"]);
+  });
+
   for (const [source, isAnonymous] of [
     [`/var/lib/docker/volumes/${id}/_data`, true],
     [`/var/lib/containers/storage/volumes/${id}/_data`, true],
@@ -79,6 +87,7 @@ describe("the container start plan", () => {
   let root = "";
   let mountPoints: string[] = [];
   let variantVolumes: string[] = [];
+  let tmpfsMounts: string[] = [];
 
   before(function () {
     skipUnless(this, "linux");
@@ -87,6 +96,7 @@ describe("the container start plan", () => {
     root = mkdtempSync(join(tmpdir(), "zabra-container-"));
     mountPoints = [];
     variantVolumes = [];
+    tmpfsMounts = [];
     for (const dir of imageVolumes) mkdirSync(join(root, dir), { recursive: true });
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
@@ -96,7 +106,7 @@ describe("the container start plan", () => {
     const anonymousVolumes = volumes.filter((dir) => !mountPoints.includes(dir));
     const variant = variantVolumes.at(0)?.includes("/opt/") === true ? "wurstmeister-3.4.6" : "confluent";
     const variantImage = findReplacedImage(variantVolumes.length > 0 ? variant : undefined);
-    return { root, mountPoints, anonymousVolumes, variantVolumes, variantImage };
+    return { root, mountPoints, anonymousVolumes, tmpfsMounts, variantVolumes, variantImage };
   }
 
   function write(path: string, contents: string | Buffer = ""): string {
@@ -226,13 +236,15 @@ describe("the container start plan", () => {
       );
     });
 
-    it("stores all data in a dataLogDir if only that is on the user's volume", () => {
+    it("stores all data in a dataLogDir if only that is on the user's volume, and is no tmpfs", () => {
       const logDir = "/opt/zookeeper-3.4.13/txn";
       declare(wurstmeisterDirs[1]);
       mount(wurstmeisterDirs[0], logDir);
       const lines = [`dataDir=${join(root, wurstmeisterDirs[1])}`, `dataLogDir=${join(root, logDir)}`];
       write(`${wurstmeisterDirs[0]}/zoo.cfg`, [...lines, "clientPort=2181"].join("\n"));
       expect(getDirs(start({}))).to.deep.equal([logDir, logDir]);
+      tmpfsMounts = [join(root, logDir)];
+      expect(getDirs(start({}))).to.deep.equal([wurstmeisterDirs[1], wurstmeisterDirs[1]]);
     });
 
     it("ignores another image's port on a first start, as the original does", () => {
@@ -743,6 +755,32 @@ describe("the container start plan", () => {
       write(`${dataDir}/joinEnsemble`);
       expect(start(env).config.ensemble?.sid).to.equal(2n);
     });
+
+  for (const [dataDir, env] of foreignLists)
+    it(`rejects member data in ${dataDir} that a standalone server has continued`, () => {
+      const logDir = dataDir === "/data" ? "/datalog" : dataDir;
+      mount(dataDir);
+      write(`${dataDir}/joinEnsemble`);
+      start(env);
+      write(`${dataDir}/version-2/currentEpoch`, "1");
+      write(`${logDir}/version-2/log.100000001`);
+      expect(() => start(env)).to.throw(/did not write \S+log.100000001/);
+      write(`${dataDir}/lastMemberLog`, "log.100000001");
+      start(env);
+      write(`${logDir}/version-2/log.100000005`);
+      expect(() => start(env)).to.throw(/did not write \S+log.100000005.*delete \S+lastMemberLog/);
+      rmSync(join(root, dataDir, "lastMemberLog"));
+      expect(start(env).config.ensemble?.sid).to.equal(2n);
+      expect(start(env).config.ensemble?.sid).to.equal(2n);
+    });
+
+  it("does not record a member's logs if the directory's image reads the member list", () => {
+    expect(
+      start(officialMember)
+        .plan.files.map(({ path }) => path)
+        .join(),
+    ).not.to.include("lastMemberLog");
+  });
 
   it("does not join an earlier release's standalone data to wurstmeister's zoo.cfg", () => {
     writeData("/data", "/datalog");
