@@ -63,7 +63,7 @@ class ResendBackoff {
     this.#options = options;
   }
 
-  /** Resets the interval at the start of a round. */
+  /** Returns to the shortest interval. */
   reset(): void {
     this.#intervalMs = this.#options.minNotificationIntervalMs;
   }
@@ -515,8 +515,9 @@ export class FastLeaderElection {
 
   #countVote(sid: bigint, notification: Notification, nowMs: number): void {
     if (this.#withdrawsSupport(notification)) {
-      if (this.#roundVotes.delete(sid) && notification.electionEpoch < this.#logicalClock)
-        this.#requestCurrentVote(sid, notification.electionEpoch);
+      const hasVoted = this.#roundVotes.get(sid)?.state === PeerState.LOOKING;
+      if (hasVoted && notification.state === PeerState.FOLLOWING) this.#requestCurrentVote(sid);
+      this.#roundVotes.delete(sid);
       this.#isFinalizing &&= this.#roundVotes.hasQuorumFor(this.#toVote(this.#proposal), this.#configs);
       this.#isFinalizing &&= this.conflictingVoters.length === 0;
     }
@@ -543,12 +544,15 @@ export class FastLeaderElection {
   }
 
   /**
-   * Asks a voter whether its reply from an earlier round is outdated. ZooKeeper replies in a separate thread,
-   * so that reply can arrive after its new vote. A LOOKING voter answers only a vote from an earlier round.
-   * The vote of this round follows, so that it remains this server's latest one.
+   * Checks whether a voter's FOLLOWING reply is outdated. ZooKeeper replies in a separate thread, so that
+   * reply can arrive after its new vote. A LOOKING voter replies only to a vote from an earlier round. The
+   * vote of this round follows, so that it remains this server's latest one.
    */
-  #requestCurrentVote(sid: bigint, earlierRound: bigint): void {
-    for (const round of [earlierRound, this.#logicalClock]) this.#send(sid, this.#proposal, round);
+  #requestCurrentVote(sid: bigint): void {
+    this.#send(sid, this.#proposal, BigInt.asIntN(64, this.#logicalClock - 1n));
+    this.#send(sid, this.#proposal, this.#logicalClock);
+    // If the others decide in the meantime, the replies to the next resend carry the result.
+    this.#backoff.reset();
   }
 
   /** Returns true if the sender has joined another leader, or proposes a server of its own member list. */

@@ -59,9 +59,8 @@ export class VoteTracker {
     return [...this.#voteBySid.values()].filter(({ state }) => state === PeerState.LOOKING);
   }
 
-  /** Returns true if the server had a vote. */
-  delete(sid: bigint): boolean {
-    return this.#voteBySid.delete(sid);
+  delete(sid: bigint): void {
+    this.#voteBySid.delete(sid);
   }
 
   clear(): void {

@@ -169,15 +169,25 @@ describe("FastLeaderElection", () => {
     expect(peer.decisions).to.deep.equal([]);
   });
 
-  it("asks once for the current vote of a server whose reply from an earlier round may be late", () => {
+  // A reconfiguration resets ZooKeeper's round, but not the round in its replies.
+  for (const electionEpoch of [0n, 1n, 3n])
+    it(`requests the current vote once if a reply from round ${electionEpoch} may be late`, () => {
+      const peer = new TestPeer(2n).startElection();
+      const reply = { leader: 3n, zxid: 0n, electionEpoch, state: PeerState.FOLLOWING };
+      peer.receive(1n, { leader: 2n });
+      peer.takeSent();
+      peer.receive(1n, reply, 10);
+      expect(peer.takeSent()).to.deep.equal(["1: 2 5 0 1", "1: 2 5 1 1"]);
+      peer.receive(1n, reply, 11);
+      expect(peer.takeSent()).to.deep.equal([]);
+    });
+
+  it("resends its vote soon after a reply that may be late, however long it has been looking", () => {
     const peer = new TestPeer(2n).startElection();
-    const reply = { leader: 3n, zxid: 0n, electionEpoch: 0n, state: PeerState.FOLLOWING };
-    peer.receive(1n, { leader: 2n });
-    peer.takeSent();
-    peer.receive(1n, reply, 10);
-    expect(peer.takeSent()).to.deep.equal(["1: 2 5 0 1", "1: 2 5 1 1"]);
-    peer.receive(1n, reply, 11);
-    expect(peer.takeSent()).to.deep.equal([]);
+    while (peer.election.deadlineMs < 10_000) peer.election.tick(peer.election.deadlineMs);
+    peer.receive(1n, { leader: 1n, zxid: 6n }, 10_000);
+    peer.receive(1n, { leader: 3n, zxid: 0n, electionEpoch: 0n, state: PeerState.FOLLOWING }, 10_010);
+    expect(peer.election.deadlineMs).to.be.at.most(10_210);
   });
 
   it("does not lead without a database, even if former followers still vote for it", () => {
