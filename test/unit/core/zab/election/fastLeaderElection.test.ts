@@ -182,6 +182,17 @@ describe("FastLeaderElection", () => {
       expect(peer.takeSent()).to.deep.equal([]);
     });
 
+  it("joins a former leader only after a voter has repeated a reply that may be late", () => {
+    const peer = new TestPeer(2n).startElection();
+    const reply = { leader: 3n, zxid: 0n, electionEpoch: 0n, state: PeerState.FOLLOWING };
+    peer.receive(3n, { ...reply, state: PeerState.LEADING });
+    peer.receive(1n, { leader: 2n });
+    peer.receive(1n, reply, 10);
+    expect(peer.decisions).to.deep.equal([]);
+    peer.receive(1n, reply, 11);
+    expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
+  });
+
   it("resends its vote soon after a reply that may be late, however long it has been looking", () => {
     const peer = new TestPeer(2n).startElection();
     while (peer.election.deadlineMs < 10_000) peer.election.tick(peer.election.deadlineMs);
