@@ -516,10 +516,14 @@ export class FastLeaderElection {
   #countVote(sid: bigint, notification: Notification, nowMs: number): void {
     if (this.#withdrawsSupport(notification)) {
       const hasVoted = this.#roundVotes.get(sid)?.state === PeerState.LOOKING;
+      const canBeLate = hasVoted && notification.state === PeerState.FOLLOWING;
+      // ZooKeeper would ignore such a reply, so it counts only once the voter repeats it.
+      const needsRepeat = canBeLate && this.#isFinalizing && !this.#isPreferred(notification, this.#proposal);
+      if (canBeLate) this.#requestCurrentVote(sid);
       this.#roundVotes.delete(sid);
       this.#isFinalizing &&= this.#roundVotes.hasQuorumFor(this.#toVote(this.#proposal), this.#configs);
       this.#isFinalizing &&= this.conflictingVoters.length === 0;
-      if (hasVoted && notification.state === PeerState.FOLLOWING) return this.#requestCurrentVote(sid, nowMs);
+      if (needsRepeat && !this.#isFinalizing) return this.#resetTimeout(nowMs);
     }
     if (this.#isFinalizing) {
       // As in ZooKeeper, a vote that arrives during the finalize wait is ignored unless it carries a better
@@ -548,12 +552,11 @@ export class FastLeaderElection {
    * reply can arrive after its new vote. A LOOKING voter replies only to a vote from an earlier round. The
    * vote of this round follows, so that it remains this server's latest one.
    */
-  #requestCurrentVote(sid: bigint, nowMs: number): void {
+  #requestCurrentVote(sid: bigint): void {
     this.#send(sid, this.#proposal, BigInt.asIntN(64, this.#logicalClock - 1n));
     this.#send(sid, this.#proposal, this.#logicalClock);
     // If the others decide in the meantime, the replies to the next resend carry the result.
     this.#backoff.reset();
-    if (!this.#isFinalizing) this.#resetTimeout(nowMs);
   }
 
   /** Returns true if the sender has joined another leader, or proposes a server of its own member list. */
