@@ -523,7 +523,10 @@ export class FastLeaderElection {
       this.#roundVotes.delete(sid);
       this.#isFinalizing &&= this.#roundVotes.hasQuorumFor(this.#toVote(this.#proposal), this.#configs);
       this.#isFinalizing &&= this.conflictingVoters.length === 0;
-      if (needsRepeat && !this.#isFinalizing) return this.#resetTimeout(nowMs);
+      if (needsRepeat && !this.#isFinalizing) {
+        this.#outOfElectionVotes.delete(sid);
+        return this.#resetTimeout(nowMs);
+      }
     }
     if (this.#isFinalizing) {
       // As in ZooKeeper, a vote that arrives during the finalize wait is ignored unless it carries a better

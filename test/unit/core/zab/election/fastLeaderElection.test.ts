@@ -193,6 +193,16 @@ describe("FastLeaderElection", () => {
     expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
   });
 
+  it("forgets a voter's former leader while it waits for the repeated reply", () => {
+    const peer = new TestPeer(2n).startElection();
+    const reply = { leader: 3n, zxid: 0n, electionEpoch: 0n, state: PeerState.FOLLOWING };
+    peer.receive(1n, reply);
+    peer.receive(1n, { leader: 2n });
+    peer.receive(1n, reply, 10);
+    peer.receive(3n, { ...reply, state: PeerState.LEADING }, 11);
+    expect(peer.decisions).to.deep.equal([]);
+  });
+
   it("resends its vote soon after a reply that may be late, however long it has been looking", () => {
     const peer = new TestPeer(2n).startElection();
     while (peer.election.deadlineMs < 10_000) peer.election.tick(peer.election.deadlineMs);
