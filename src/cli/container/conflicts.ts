@@ -109,6 +109,31 @@ export function warnAboutUnusedOfficialDirs(
   }
 }
 
+/**
+ * Throws if another image's variable would open a plaintext port on a service that Confluent's image runs
+ * with TLS only. Only warns if the service was evidently written for another image. Call this after
+ * `discardForeignPorts`.
+ */
+export function assertTlsOnly(
+  files: ContainerFiles,
+  variables: Variables,
+  { image, dataDir }: DataLocation,
+): void {
+  const isSet = (name: string): boolean => variables.peek(name) !== undefined;
+  if (!isSet("ZOOKEEPER_SECURE_CLIENT_PORT") || isSet("ZOOKEEPER_CLIENT_PORT")) return;
+  const hasListPort = /server\.\d+=[^\s;]+;(?!server\.)\S/.test(variables.peek("ZOO_SERVERS") ?? "");
+  const name = ["ZOO_PORT", "ZOO_PORT_NUMBER"].find(isSet) ?? (hasListPort ? "ZOO_SERVERS" : null);
+  if (name === null) return;
+  const reason = `${name} opens a plaintext port, but the ZOOKEEPER_* variables describe a TLS-only server`;
+  const hint =
+    `if the service was written for Confluent's image, remove ${name}, which that image ignores. ` +
+    "Otherwise, remove the ZOOKEEPER_* variables";
+  const isOtherImage =
+    ![files.variantImage, image].includes("Confluent") && (image !== "official" || hasData(dataDir));
+  if (!isOtherImage) throw new ZabraError(reason, hint);
+  variables.warnings.push(`${reason}; ${hint}`);
+}
+
 const portVariables = [
   { image: "official", name: "ZOO_PORT" },
   { image: "Bitnami", name: "ZOO_PORT_NUMBER" },

@@ -1,7 +1,14 @@
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { ZabraError } from "../../util/zabraError.ts";
-import { hasLogs, hasSnapshots, listDir, wasUsed, type DataLocation } from "./dataLocation.ts";
+import {
+  hasLogs,
+  hasSnapshots,
+  listDir,
+  logsInDataDirMarker,
+  wasUsed,
+  type DataLocation,
+} from "./dataLocation.ts";
 import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
 import type { Variables } from "./variables.ts";
 
@@ -39,7 +46,7 @@ export function checkConfluentLogs(
   // Confluent's image does not read ZOO_DATA_DIR, so that variable was set for Zabra.
   if (image !== "Confluent" || variables.peek("ZOO_DATA_DIR") === dataDir) return [];
   const hasLogDir = dataDir !== dataLogDir;
-  const marker = join(dataDir, hasLogDir ? logsInLogDirMarker : "logsInDataDir");
+  const marker = join(dataDir, hasLogDir ? logsInLogDirMarker : logsInDataDirMarker);
   if (existsSync(marker)) {
     if (hasLogDir && hasSnapshots(dataDir) && !wasUsed(dataLogDir))
       variables.warnings.push(

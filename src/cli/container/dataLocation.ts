@@ -33,6 +33,9 @@ const imagePaths: readonly ImagePaths[] = [
   { image: "wurstmeister", baseDir: "tmp/zookeeper", dataDir: "tmp/zookeeper" },
 ];
 
+/** The file in Confluent's data directory that shows that Zabra stores the logs there too. */
+export const logsInDataDirMarker = "logsInDataDir";
+
 export function listDir(dir: string): string[] {
   try {
     return readdirSync(dir);
@@ -139,9 +142,11 @@ export function findOtherLocations(
         (dir) => isOnUserVolume({ ...files, mountPoints }, dir) || (images.includes(image) && hasData(dir)),
       );
     if (usedDirs.length === 0) return [];
-    // An empty log volume alone does not show that the container was written for this image.
+    // An empty log volume alone does not show that the container was written for this image. A tmpfs would
+    // lose the snapshots too.
     const hasOnlyLogDir = usedDirs[0] !== join(files.root, paths.dataDir);
-    if (hasOnlyLogDir && !images.includes(image) && !hasData(usedDirs[0])) return [];
+    const canStoreData = images.includes(image) && !isOnTmpfs(files, usedDirs[0]);
+    if (hasOnlyLogDir && !canStoreData && !hasData(usedDirs[0])) return [];
     // If only one of two directories is a volume, it stores both the snapshots and the logs.
     const [dataDir, imageLogDir = dataDir] = usedDirs;
     // A second mount of the official data directory adds nothing unless it comes with logs or variables.
@@ -152,7 +157,8 @@ export function findOtherLocations(
       image === "Bitnami" &&
       (official.dataLogDir !== join(files.root, "datalog") || hasLogs(official.dataLogDir));
     const logDir = usesLogVariable ? official.dataLogDir : imageLogDir;
-    const hasLogsInDataDir = hasLogs(dataDir) && (usesLogVariable || !hasLogs(logDir));
+    const storesLogs = hasLogs(dataDir) || existsSync(join(dataDir, logsInDataDirMarker));
+    const hasLogsInDataDir = storesLogs && (usesLogVariable || !hasLogs(logDir));
     return [{ image, dataDir, dataLogDir: hasLogsInDataDir ? dataDir : logDir }];
   });
   const getRank = ({ image }: DataLocation): number => Number(!images.includes(image));

@@ -70,9 +70,10 @@ export function checkLastMemberLog(
   if (lastZxid <= recordedZxid) return [];
   throw new ZabraError(
     `${list.variable} lists an ensemble, but this member did not write ` +
-      `${join(dataLogDir, "version-2", lastName)}. The ${image} image ignores that variable, so it runs ` +
-      "each member as a separate server",
-    `${formatMergeHint(dataDir)}. ${standaloneHint}. If the log comes from another member or from a backup, ` +
-      `only delete ${path}`,
+      `${join(dataLogDir, "version-2", lastName)}. The ${image} image ignores that variable, so it may ` +
+      "have run each member as a separate server",
+    "if that image ran the members as an ensemble, or if the log comes from another member or from a " +
+      `backup, delete ${path}. Otherwise, stop the other members now, because those that had no clients ` +
+      `serve data without this server's writes; ${formatMergeHint(dataDir)}. ${standaloneHint}`,
   );
 }

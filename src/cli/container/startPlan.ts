@@ -17,6 +17,7 @@ import {
 import {
   assertConfigFileApplies,
   assertListApplies,
+  assertTlsOnly,
   discardForeignPorts,
   warnAboutIgnoredList,
   warnAboutUnusedOfficialDirs,
@@ -123,6 +124,7 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   const scripts = container.scripts.map(({ text }) => text);
   const isTranslated = configFile === null && container.addressTemplate === undefined;
   const markers = isTranslated ? discardForeignPorts(containerFiles, variables, images, location) : [];
+  if (isTranslated) assertTlsOnly(containerFiles, variables, location);
   const translation = translateVariables(variables, images, list);
   const { id, files: idFiles } = planServerId(container, translation);
   if (isTranslated && list !== null) {

@@ -213,6 +213,21 @@ describe("the container start plan", () => {
       expect(plan.warnings.join()).to.include("ignoring ZOO_PORT");
     });
 
+    it("rejects a plaintext port in a leftover ZOO_SERVERS beside Confluent's TLS port", () => {
+      declare(...confluentDirs);
+      const env = { ZOOKEEPER_SECURE_CLIENT_PORT: "2281", ZOO_SERVERS: "server.1=0.0.0.0:2888:3888;2181" };
+      expect(() => planStart(env, getFiles())).to.throw(/ZOO_SERVERS opens a plaintext port/);
+    });
+
+    it("stores all data in its own volume if Confluent's log directory is a tmpfs", () => {
+      declare(confluentDirs[0]);
+      mount(confluentDirs[1]);
+      tmpfsMounts = [join(root, confluentDirs[1])];
+      expect(getDirs(start(confluent))).to.deep.equal([confluentDirs[0], confluentDirs[0]]);
+      write(`${confluentDirs[0]}/version-2/snapshot.0`);
+      expect(getDirs(start(confluent))).to.deep.equal([confluentDirs[0], confluentDirs[0]]);
+    });
+
     it("keeps its port after a change to the default image", () => {
       const env = { ZOOKEEPER_CLIENT_PORT: "32181" };
       declare(...confluentDirs);
@@ -772,6 +787,14 @@ describe("the container start plan", () => {
       rmSync(join(root, dataDir, "lastMemberLog"));
       expect(start(env).config.ensemble?.sid).to.equal(2n);
       expect(start(env).config.ensemble?.sid).to.equal(2n);
+    });
+
+  for (const name of ["ZOO_PORT", "ZOO_PORT_NUMBER"])
+    it(`opens no plaintext port beside Confluent's TLS port because of ${name} on a first start`, () => {
+      const env = { ZOOKEEPER_SECURE_CLIENT_PORT: "2281", [name]: "2181" };
+      expect(() => planStart(env, getFiles())).to.throw(`${name} opens a plaintext port`);
+      writeData("/data", "/datalog");
+      expect(planStart(env, getFiles()).warnings.join()).to.include(`${name} opens a plaintext port`);
     });
 
   it("does not record a member's logs if the directory's image reads the member list", () => {
