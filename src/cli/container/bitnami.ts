@@ -34,11 +34,12 @@ export function loadBitnamiFiles(variables: Variables): void {
     variables.loadFile(name);
 }
 
-export function hasBitnamiVariables(variables: Variables): boolean {
-  return (
-    hasBitnamiMembers(variables) ||
-    variables.names.some((name) => exclusiveNames.includes(name) || /^ZOO_CFG_.*[a-z]/.test(name))
-  );
+/** Returns the variables whose name or format only Bitnami's image reads. */
+export function listBitnamiVariables(variables: Variables): string[] {
+  return [
+    ...(hasBitnamiMembers(variables) ? ["ZOO_SERVERS"] : []),
+    ...variables.names.filter((name) => exclusiveNames.includes(name) || /^ZOO_CFG_.*[a-z]/.test(name)),
+  ];
 }
 
 /** Adds the settings of Bitnami's variables. Returns the JAAS file's text, which is empty without SASL. */

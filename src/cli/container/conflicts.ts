@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ZabraError } from "../../util/zabraError.ts";
+import { listBitnamiVariables } from "./bitnami.ts";
 import type { ConfigFile } from "./configFile.ts";
 import { hasData, hasEpoch, hasLogs, isSameDir, type DataLocation } from "./dataLocation.ts";
 import { isEnsembleIgnored, type MemberList } from "./members.ts";
@@ -113,17 +114,24 @@ export function warnAboutUnusedOfficialDirs(
  * Throws if another image's variable would open a plaintext port on a service that Confluent's image runs
  * with TLS only. Only warns if the service was evidently written for another image. Call this after
  * `discardForeignPorts`.
+ *
+ * @param defaultsImage The image whose defaults apply. Bitnami's include a plaintext port.
  */
 export function assertTlsOnly(
   files: ContainerFiles,
   variables: Variables,
+  defaultsImage: ImageName,
   { image, dataDir }: DataLocation,
 ): void {
   const isSet = (name: string): boolean => variables.peek(name) !== undefined;
   if (!isSet("ZOOKEEPER_SECURE_CLIENT_PORT") || isSet("ZOOKEEPER_CLIENT_PORT")) return;
   const hasListPort = /server\.\d+=[^\s;]+;(?!server\.)\S/.test(variables.peek("ZOO_SERVERS") ?? "");
-  const name = ["ZOO_PORT", "ZOO_PORT_NUMBER"].find(isSet) ?? (hasListPort ? "ZOO_SERVERS" : null);
-  if (name === null) return;
+  const name = [
+    ...["ZOO_PORT", "ZOO_PORT_NUMBER"].filter(isSet),
+    ...(hasListPort ? ["ZOO_SERVERS"] : []),
+    ...(defaultsImage === "Bitnami" ? [...listBitnamiVariables(variables), `the volume of ${dataDir}`] : []),
+  ].at(0);
+  if (name === undefined) return;
   const reason = `${name} opens a plaintext port, but the ZOOKEEPER_* variables describe a TLS-only server`;
   const hint =
     `if the service was written for Confluent's image, remove ${name}, which that image ignores. ` +

@@ -157,7 +157,8 @@ export function findOtherLocations(
       image === "Bitnami" &&
       (official.dataLogDir !== join(files.root, "datalog") || hasLogs(official.dataLogDir));
     const logDir = usesLogVariable ? official.dataLogDir : imageLogDir;
-    const storesLogs = hasLogs(dataDir) || existsSync(join(dataDir, logsInDataDirMarker));
+    const storesLogs =
+      hasLogs(dataDir) || (isOnTmpfs(files, logDir) && existsSync(join(dataDir, logsInDataDirMarker)));
     const hasLogsInDataDir = storesLogs && (usesLogVariable || !hasLogs(logDir));
     return [{ image, dataDir, dataLogDir: hasLogsInDataDir ? dataDir : logDir }];
   });

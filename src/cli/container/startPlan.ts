@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import type { Environment } from "../../server/config/settingsStore.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { hasBitnamiVariables, loadBitnamiFiles } from "./bitnami.ts";
+import { listBitnamiVariables, loadBitnamiFiles } from "./bitnami.ts";
 import { markRegenerable } from "./configDraft.ts";
 import {
   canOverwrite,
@@ -124,7 +124,7 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   const scripts = container.scripts.map(({ text }) => text);
   const isTranslated = configFile === null && container.addressTemplate === undefined;
   const markers = isTranslated ? discardForeignPorts(containerFiles, variables, images, location) : [];
-  if (isTranslated) assertTlsOnly(containerFiles, variables, location);
+  if (isTranslated) assertTlsOnly(containerFiles, variables, container.image, location);
   const translation = translateVariables(variables, images, list);
   const { id, files: idFiles } = planServerId(container, translation);
   if (isTranslated && list !== null) {
@@ -218,7 +218,7 @@ function detectImages(variables: Variables): ImageName[] {
     hasConfluentMembers(variables) ||
     variables.names.some((name) => /^ZOOKEEPER_((SECURE_)?CLIENT_PORT|SERVER_ID)$/.test(name));
   return [
-    ...(hasBitnamiVariables(variables) ? (["Bitnami"] as const) : []),
+    ...(listBitnamiVariables(variables).length > 0 ? (["Bitnami"] as const) : []),
     ...(isConfluent ? (["Confluent"] as const) : []),
   ];
 }

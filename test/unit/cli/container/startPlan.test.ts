@@ -797,6 +797,30 @@ describe("the container start plan", () => {
       expect(planStart(env, getFiles()).warnings.join()).to.include(`${name} opens a plaintext port`);
     });
 
+  for (const [name, value] of [
+    ["ZOO_SERVERS", "0.0.0.0:2888:3888"],
+    ["ALLOW_ANONYMOUS_LOGIN", "yes"],
+  ])
+    it(`opens no plaintext port beside Confluent's TLS port because of Bitnami's ${name}`, () => {
+      const env = { ZOOKEEPER_SECURE_CLIENT_PORT: "2281", [name]: value };
+      expect(() => planStart(env, getFiles())).to.throw(`${name} opens a plaintext port`);
+    });
+
+  it("opens no plaintext port beside Confluent's TLS port if standalone mode is disabled", () => {
+    const env = { ZOOKEEPER_SECURE_CLIENT_PORT: "2281", ZOO_STANDALONE_ENABLED: "false" };
+    const text = planStart(env, getFiles())
+      .files.map(({ contents }) => String(contents))
+      .join("");
+    expect(text).to.include("server.1=localhost:2888:3888\n").and.not.include("clientPort=");
+  });
+
+  it("reports missing logs in a new log volume despite an old marker", () => {
+    mount(...confluentDirs);
+    write(`${confluentDirs[0]}/logsInDataDir`);
+    write(`${confluentDirs[0]}/version-2/snapshot.0`);
+    expect(() => start(confluent)).to.throw(/has no transaction logs/);
+  });
+
   it("does not record a member's logs if the directory's image reads the member list", () => {
     expect(
       start(officialMember)
