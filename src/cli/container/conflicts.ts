@@ -8,7 +8,8 @@ import { isEnsembleIgnored, type MemberList } from "./members.ts";
 import { isOnUserVolume, isWithin, type ContainerFiles } from "./mounts.ts";
 import { joinMarker } from "./separateServers.ts";
 import type { ImageName } from "./settingTables.ts";
-import { unquote, type Variables } from "./variables.ts";
+import { splitAtWhitespace, unquote, type Variables } from "./variables.ts";
+import { collectValues, type Translation } from "./zooCfg.ts";
 
 /*
  * The entry point cannot see which image a service was written for. These checks handle services that mix
@@ -110,32 +111,44 @@ export function warnAboutUnusedOfficialDirs(
   }
 }
 
+/** Returns true if Confluent's image would open only the TLS port with these variables. */
+function isConfluentTlsOnly(variables: Variables): boolean {
+  const isSet = (name: string): boolean => variables.peek(name) !== undefined;
+  return isSet("ZOOKEEPER_SECURE_CLIENT_PORT") && !isSet("ZOOKEEPER_CLIENT_PORT");
+}
+
 /**
- * Throws if another image's variable would open a plaintext port on a service that Confluent's image runs
- * with TLS only. Only warns if the service was evidently written for another image. Call this after
- * `discardForeignPorts`.
- *
- * @param defaultsImage The image whose defaults apply. Bitnami's include a plaintext port.
+ * Throws if the generated settings open a plaintext port on a service that Confluent's image runs with TLS
+ * only. Only warns if the service can have been written for another image.
  */
 export function assertTlsOnly(
   files: ContainerFiles,
   variables: Variables,
-  defaultsImage: ImageName,
+  translation: Translation,
+  id: string,
   { image, dataDir }: DataLocation,
 ): void {
-  const isSet = (name: string): boolean => variables.peek(name) !== undefined;
-  if (!isSet("ZOOKEEPER_SECURE_CLIENT_PORT") || isSet("ZOOKEEPER_CLIENT_PORT")) return;
-  const hasListPort = /server\.\d+=[^\s;]+;(?!server\.)\S/.test(variables.peek("ZOO_SERVERS") ?? "");
-  const name = [
-    ...["ZOO_PORT", "ZOO_PORT_NUMBER"].filter(isSet),
-    ...(hasListPort ? ["ZOO_SERVERS"] : []),
-    ...(defaultsImage === "Bitnami" ? [...listBitnamiVariables(variables), `the volume of ${dataDir}`] : []),
-  ].at(0);
-  if (name === undefined) return;
-  const reason = `${name} opens a plaintext port, but the ZOOKEEPER_* variables describe a TLS-only server`;
+  if (!isConfluentTlsOnly(variables)) return;
+  const values = collectValues(translation);
+  const memberKey = `server.${id}`;
+  const key = /;\S/.test(values.get(memberKey) ?? "") ? memberKey : "clientPort";
+  if (!values.has(key)) return;
+  const { draft, literalLines } = translation;
+  const isInKey = (line: string): boolean => line.startsWith(`${key}=`);
+  const isExtra = splitAtWhitespace(variables.peek("ZOO_CFG_EXTRA")).some(isInKey);
+  const literalSource = isExtra ? "ZOO_CFG_EXTRA" : "ZOO_SERVERS";
+  const source = literalLines.some(isInKey) ? literalSource : (draft.entryByKey.get(key)?.variable ?? null);
+  if (source?.startsWith("ZOOKEEPER_") === true) return;
+  // A port without a source is Bitnami's default, which that image's directory or variables have selected.
+  const variable = source ?? (image === "Bitnami" ? undefined : listBitnamiVariables(variables).at(0));
+  const reason =
+    `${variable ?? `Bitnami's default for ${dataDir}`} opens a plaintext port, but the ZOOKEEPER_* ` +
+    "variables describe a TLS-only server";
   const hint =
-    `if the service was written for Confluent's image, remove ${name}, which that image ignores. ` +
-    "Otherwise, remove the ZOOKEEPER_* variables";
+    "to allow plaintext, set ZOOKEEPER_CLIENT_PORT. To accept only TLS, " +
+    (variable === undefined
+      ? `move the data in ${dataDir} to a volume at /var/lib/zookeeper/data, and unmount the old directory`
+      : `remove ${variable} or the port in it, because Confluent's image ignores that variable`);
   const isOtherImage =
     ![files.variantImage, image].includes("Confluent") && (image !== "official" || hasData(dataDir));
   if (!isOtherImage) throw new ZabraError(reason, hint);
@@ -167,11 +180,7 @@ export function discardForeignPorts(
   const ownPort = ports.find((entry) => entry.image === image)?.port;
   const marker = join(dataDir, mixedVariablesMarker);
   const isFirstStart = !hasData(dataDir) && !hasLogs(dataLogDir);
-  // Without its own port variable, Confluent's image opens only the TLS port.
-  const isTlsOnly =
-    image === "Confluent" &&
-    ownPort === undefined &&
-    variables.peek("ZOOKEEPER_SECURE_CLIENT_PORT") !== undefined;
+  const isTlsOnly = image === "Confluent" && isConfluentTlsOnly(variables);
   const isSettled =
     files.variantImage !== undefined ||
     isTlsOnly ||
@@ -184,7 +193,7 @@ export function discardForeignPorts(
       variables.discard(name);
       variables.warnings.push(
         `ignoring ${name}, because ${subject} belongs to the ${image} image, which ignores that variable; ` +
-          `to change the port, set ZOO_CFG_EXTRA=clientPort=${port}`,
+          `to change the port, set ${isTlsOnly ? "ZOOKEEPER_CLIENT_PORT" : "ZOO_CFG_EXTRA=clientPort"}=${port}`,
       );
     } else if (isOnUserVolume(files, dataDir) || images.length > 1)
       variables.warnings.push(

@@ -124,7 +124,6 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   const scripts = container.scripts.map(({ text }) => text);
   const isTranslated = configFile === null && container.addressTemplate === undefined;
   const markers = isTranslated ? discardForeignPorts(containerFiles, variables, images, location) : [];
-  if (isTranslated) assertTlsOnly(containerFiles, variables, container.image, location);
   const translation = translateVariables(variables, images, list);
   const { id, files: idFiles } = planServerId(container, translation);
   if (isTranslated && list !== null) {
@@ -134,6 +133,7 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   }
   if (configFile?.image !== "official") markers.push(...checkConfluentLogs(location, variables));
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
+  if (isTranslated) assertTlsOnly(containerFiles, variables, translation, id, location);
   if (isTranslated && list !== null && isEnsembleIgnored(location.image, variables, list))
     files.push(...checkLastMemberLog(location, list));
   const logDir = variables.get("ZOO_LOG_DIR") ?? join(containerFiles.root, "logs");

@@ -63,8 +63,8 @@ export function completeClientPort(
   if (!hasList && (isStandaloneDisabled || (image === "official" && port === undefined))) {
     // ZOO_CFG_EXTRA can add more members to the official image's default member.
     const hasMembers = [...values.keys()].some((key) => key.startsWith("server."));
-    const isTlsOnly = image === "Confluent" && port === undefined && values.has("secureClientPort");
-    const suffix = isTlsOnly ? "" : `;${port ?? defaultClientPort}`;
+    const hasDefaultPort = image === "official" || image === "Bitnami" || !values.has("secureClientPort");
+    const suffix = port !== undefined || hasDefaultPort ? `;${port ?? defaultClientPort}` : "";
     draft.set(`server.${hasMembers ? 1 : id}`, `localhost:2888:3888${suffix}`);
   }
   const linePort = /;(?:[^;]*:)?(\d+)/.exec(collectValues(translation).get(`server.${id}`) ?? "")?.[1];

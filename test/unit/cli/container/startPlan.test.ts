@@ -219,6 +219,37 @@ describe("the container start plan", () => {
       expect(() => planStart(env, getFiles())).to.throw(/ZOO_SERVERS opens a plaintext port/);
     });
 
+    it("never opens a plaintext port beside Confluent's TLS port, whatever another image left behind", () => {
+      const leftovers: readonly Env[] = [
+        {},
+        { ZOO_PORT: "2181" },
+        { ZOO_PORT_NUMBER: "2182" },
+        { ZOO_CFG_clientPort: "2181" },
+        { ZOO_CFG_EXTRA: "clientPort=2181" },
+        { ZOO_STANDALONE_ENABLED: "false" },
+        { ZOO_SERVERS: "server.1=a:1:2;2181" },
+        { ZOO_SERVERS: "a:1:2,b:1:2,c:1:2", ZOO_SERVER_ID: "1" },
+        bitnami,
+      ];
+      for (const dir of [confluentDirs[0], "/data", "/bitnami/zookeeper", "/tmp/zookeeper"])
+        for (const leftover of leftovers) {
+          [mountPoints, variantVolumes] = [[], []];
+          declare(...confluentDirs.filter((own) => own !== dir));
+          mount(dir);
+          let text: string;
+          try {
+            const { files } = planStart({ ZOOKEEPER_SECURE_CLIENT_PORT: "2281", ...leftover }, getFiles());
+            text = files.map(({ contents }) => String(contents)).join("");
+          } catch (error) {
+            expect(String(error)).to.match(/opens a plaintext port|lists an ensemble/);
+            continue;
+          }
+          expect(text, `${dir} ${JSON.stringify(leftover)}`)
+            .to.include("secureClientPort=2281")
+            .and.not.match(/^clientPort=|^server\..*;/m);
+        }
+    });
+
     it("stores all data in its own volume if Confluent's log directory is a tmpfs", () => {
       declare(confluentDirs[0]);
       mount(confluentDirs[1]);
