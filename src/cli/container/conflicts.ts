@@ -118,6 +118,24 @@ function isConfluentTlsOnly(variables: Variables): boolean {
 }
 
 /**
+ * Returns the variable behind each setting that opens a plaintext port, or null for a default. `clientPort`
+ * comes first, because the default member line repeats it.
+ */
+function listPlaintextSources(variables: Variables, translation: Translation): (string | null)[] {
+  const entries = [...collectValues(translation)];
+  const extraLines = splitAtWhitespace(variables.peek("ZOO_CFG_EXTRA"));
+  return [
+    ...entries.filter(([key]) => /^clientPort(:|$)/.test(key)),
+    ...entries.filter(([key, value]) => key.startsWith("server.") && /;\S/.test(value)),
+  ].map(([key]) => {
+    const hasKey = (line: string): boolean => line.split("=")[0] === key;
+    if (extraLines.some(hasKey)) return "ZOO_CFG_EXTRA";
+    if (translation.literalLines.some(hasKey)) return "ZOO_SERVERS";
+    return translation.draft.entryByKey.get(key)?.variable ?? null;
+  });
+}
+
+/**
  * Throws if the generated settings open a plaintext port on a service that Confluent's image runs with TLS
  * only. Only warns if the service can have been written for another image.
  */
@@ -125,30 +143,22 @@ export function assertTlsOnly(
   files: ContainerFiles,
   variables: Variables,
   translation: Translation,
-  id: string,
   { image, dataDir }: DataLocation,
 ): void {
   if (!isConfluentTlsOnly(variables)) return;
-  const values = collectValues(translation);
-  const memberKey = `server.${id}`;
-  const key = /;\S/.test(values.get(memberKey) ?? "") ? memberKey : "clientPort";
-  if (!values.has(key)) return;
-  const { draft, literalLines } = translation;
-  const isInKey = (line: string): boolean => line.startsWith(`${key}=`);
-  const isExtra = splitAtWhitespace(variables.peek("ZOO_CFG_EXTRA")).some(isInKey);
-  const literalSource = isExtra ? "ZOO_CFG_EXTRA" : "ZOO_SERVERS";
-  const source = literalLines.some(isInKey) ? literalSource : (draft.entryByKey.get(key)?.variable ?? null);
-  if (source?.startsWith("ZOOKEEPER_") === true) return;
+  const source = listPlaintextSources(variables, translation).find((name) => !name?.startsWith("ZOOKEEPER_"));
+  if (source === undefined) return;
   // A port without a source is Bitnami's default, which that image's directory or variables have selected.
   const variable = source ?? (image === "Bitnami" ? undefined : listBitnamiVariables(variables).at(0));
   const reason =
     `${variable ?? `Bitnami's default for ${dataDir}`} opens a plaintext port, but the ZOOKEEPER_* ` +
     "variables describe a TLS-only server";
+  const leftover = source === "ZOO_CFG_EXTRA" ? `the port in ${source}` : (source ?? "Bitnami's variables");
   const hint =
     "to allow plaintext, set ZOOKEEPER_CLIENT_PORT. To accept only TLS, " +
     (variable === undefined
       ? `move the data in ${dataDir} to a volume at /var/lib/zookeeper/data, and unmount the old directory`
-      : `remove ${variable} or the port in it, because Confluent's image ignores that variable`);
+      : `remove ${leftover}, which Confluent's image ignores`);
   const isOtherImage =
     ![files.variantImage, image].includes("Confluent") && (image !== "official" || hasData(dataDir));
   if (!isOtherImage) throw new ZabraError(reason, hint);

@@ -133,7 +133,7 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   }
   if (configFile?.image !== "official") markers.push(...checkConfluentLogs(location, variables));
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
-  if (isTranslated) assertTlsOnly(containerFiles, variables, translation, id, location);
+  if (isTranslated) assertTlsOnly(containerFiles, variables, translation, location);
   if (isTranslated && list !== null && isEnsembleIgnored(location.image, variables, list))
     files.push(...checkLastMemberLog(location, list));
   const logDir = variables.get("ZOO_LOG_DIR") ?? join(containerFiles.root, "logs");

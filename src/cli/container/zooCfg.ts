@@ -63,7 +63,8 @@ export function completeClientPort(
   if (!hasList && (isStandaloneDisabled || (image === "official" && port === undefined))) {
     // ZOO_CFG_EXTRA can add more members to the official image's default member.
     const hasMembers = [...values.keys()].some((key) => key.startsWith("server."));
-    const hasDefaultPort = image === "official" || image === "Bitnami" || !values.has("secureClientPort");
+    const hasConfluentTls = draft.entryByKey.get("secureClientPort")?.variable?.startsWith("ZOOKEEPER_");
+    const hasDefaultPort = image === "official" || image === "Bitnami" || hasConfluentTls !== true;
     const suffix = port !== undefined || hasDefaultPort ? `;${port ?? defaultClientPort}` : "";
     draft.set(`server.${hasMembers ? 1 : id}`, `localhost:2888:3888${suffix}`);
   }

@@ -227,7 +227,8 @@ describe("the container start plan", () => {
         { ZOO_CFG_clientPort: "2181" },
         { ZOO_CFG_EXTRA: "clientPort=2181" },
         { ZOO_STANDALONE_ENABLED: "false" },
-        { ZOO_SERVERS: "server.1=a:1:2;2181" },
+        { ZOO_CFG_EXTRA: "clientPort:2181" },
+        { ZOO_SERVERS: "server.1=a:1:2;2181", ZOO_MY_ID: "01" },
         { ZOO_SERVERS: "a:1:2,b:1:2,c:1:2", ZOO_SERVER_ID: "1" },
         bitnami,
       ];
@@ -246,7 +247,7 @@ describe("the container start plan", () => {
           }
           expect(text, `${dir} ${JSON.stringify(leftover)}`)
             .to.include("secureClientPort=2281")
-            .and.not.match(/^clientPort=|^server\..*;/m);
+            .and.not.match(/^clientPort[=:]|^server\..*;/m);
         }
     });
 
@@ -843,6 +844,23 @@ describe("the container start plan", () => {
       .files.map(({ contents }) => String(contents))
       .join("");
     expect(text).to.include("server.1=localhost:2888:3888\n").and.not.include("clientPort=");
+  });
+
+  it("names the variable whose port the default member line repeats", () => {
+    const env = { ZOOKEEPER_SECURE_CLIENT_PORT: "2281", ZOO_STANDALONE_ENABLED: "false" };
+    expect(() => planStart({ ...env, ZOO_CFG_EXTRA: "clientPort=2181" }, getFiles())).to.throw(
+      /^ZOO_CFG_EXTRA opens a plaintext port/,
+    );
+  });
+
+  it("keeps the default member's port beside a TLS port from ZOO_CFG_EXTRA", () => {
+    mount("/tmp/zookeeper");
+    const env = { ZOO_STANDALONE_ENABLED: "false", ZOO_CFG_EXTRA: "secureClientPort=2281" };
+    expect(
+      planStart(env, getFiles())
+        .files.map(({ contents }) => String(contents))
+        .join(""),
+    ).to.include("3888;2181");
   });
 
   it("reports missing logs in a new log volume despite an old marker", () => {
