@@ -386,7 +386,7 @@ function planConfigFiles(container: Container, translation: Translation, id: str
     ...(original === "official" ? {} : defaultsByImage[original]),
   });
   const hasList = list !== null && (list.image === "official" || list.lines.length > 1);
-  completeClientPort(translation, { image, id, hasList }, variables.warnings);
+  completeClientPort(translation, { image, id, hasList }, variables);
   const text = formatGeneratedFile(translation);
   // The official image writes its file only once.
   const contents =

@@ -54,7 +54,7 @@ export function collectValues({ draft, literalLines }: Translation): Map<string,
 export function completeClientPort(
   translation: Translation,
   { image, id, hasList }: { readonly image: ImageName; readonly id: string; readonly hasList: boolean },
-  warnings: string[],
+  variables: Variables,
 ): void {
   const { draft } = translation;
   const values = collectValues(translation);
@@ -63,8 +63,8 @@ export function completeClientPort(
   if (!hasList && (isStandaloneDisabled || (image === "official" && port === undefined))) {
     // ZOO_CFG_EXTRA can add more members to the official image's default member.
     const hasMembers = [...values.keys()].some((key) => key.startsWith("server."));
-    const hasConfluentTls = draft.entryByKey.get("secureClientPort")?.variable?.startsWith("ZOOKEEPER_");
-    const hasDefaultPort = image === "official" || image === "Bitnami" || hasConfluentTls !== true;
+    const hasConfluentTls = variables.peek("ZOOKEEPER_SECURE_CLIENT_PORT") !== undefined;
+    const hasDefaultPort = image === "official" || image === "Bitnami" || !hasConfluentTls;
     const suffix = port !== undefined || hasDefaultPort ? `;${port ?? defaultClientPort}` : "";
     draft.set(`server.${hasMembers ? 1 : id}`, `localhost:2888:3888${suffix}`);
   }
@@ -72,7 +72,9 @@ export function completeClientPort(
   if (linePort !== undefined) {
     const entry = draft.entryByKey.get("clientPort");
     if (entry === undefined || unquote(entry.value) === linePort) return;
-    warnings.push(`ignoring ${entry.variable}, because server.${id} specifies the client port ${linePort}`);
+    variables.warnings.push(
+      `ignoring ${entry.variable}, because server.${id} specifies the client port ${linePort}`,
+    );
     draft.entryByKey.delete("clientPort");
     return;
   }

@@ -839,7 +839,12 @@ describe("the container start plan", () => {
     });
 
   it("opens no plaintext port beside Confluent's TLS port if standalone mode is disabled", () => {
-    const env = { ZOOKEEPER_SECURE_CLIENT_PORT: "2281", ZOO_STANDALONE_ENABLED: "false" };
+    mount(...confluentDirs);
+    const env = {
+      ZOOKEEPER_SECURE_CLIENT_PORT: "2281",
+      ZOO_CFG_secureClientPort: "2281",
+      ZOO_STANDALONE_ENABLED: "false",
+    };
     const text = planStart(env, getFiles())
       .files.map(({ contents }) => String(contents))
       .join("");
