@@ -45,7 +45,7 @@ export async function verifyDigests(member: Member, members: readonly Member[]):
   } catch (error) {
     const hasKnownCause =
       member.implementation === "apache"
-        ? isCausedByApacheSnapshotSync(member, members) || isCausedByOwnSnapshotFile(member)
+        ? isCausedByOwnSnapshotFile(member, listMismatchesOutsideApacheSyncs(member, members))
         : isCausedByApacheSnapshotFile(member);
     if (!hasKnownCause) throw error;
     return false;
@@ -78,24 +78,30 @@ function isCausedByApacheSnapshotFile(member: Member): boolean {
  * Like `isCausedByApacheSnapshotFile`, but for a ZooKeeper server that reports a mismatch for its own
  * snapshot. The snapshot's digest may belong to a later zxid than the one in the file name. ZooKeeper logs
  * that later zxid when it loads the snapshot.
+ *
+ * @param lines The log lines of the mismatches that have no other known cause.
  */
-function isCausedByOwnSnapshotFile(member: Member): boolean {
+function isCausedByOwnSnapshotFile(member: Member, lines: readonly string[]): boolean {
+  if (lines.length === 0) return true;
   const text = member.readLog("apache");
   const snapshotPattern =
     /(?:Snapshotting: |digest in the snapshot has digest version of \d+, with zxid as )(0x[0-9a-f]+)/g;
   const snapshotZxids = new Set([...text.matchAll(snapshotPattern)].map(([, zxid]) => BigInt(zxid)));
-  const mismatches = [...text.matchAll(/Digests are not matching\. Value is Zxid\. Value:(\d+)/g)];
+  const mismatches = [
+    ...lines.join("\n").matchAll(/Digests are not matching\. Value is Zxid\. Value:(\d+)/g),
+  ];
   return mismatches.length > 0 && mismatches.every(([, zxid]) => snapshotZxids.has(BigInt(zxid)));
 }
 
-function isCausedByApacheSnapshotSync(member: Member, members: readonly Member[]): boolean {
+function listMismatchesOutsideApacheSyncs(member: Member, members: readonly Member[]): string[] {
+  const lines: string[] = [];
   const zabraSyncs = readSyncsFromZabra(member, members);
   let isInApacheSync = false;
   for (const line of member.readLog("apache").split("\n")) {
     if (line.includes("Getting a snapshot from leader"))
       isInApacheSync = !zabraSyncs.some(({ time }) => line.startsWith(time));
     if (line.includes("Learner received NEWLEADER")) isInApacheSync = false;
-    if (!isInApacheSync && /digests are not matching/i.test(line)) return false;
+    if (!isInApacheSync && /digests are not matching/i.test(line)) lines.push(line);
   }
-  return true;
+  return lines;
 }
