@@ -26,8 +26,8 @@ const toLevelName = (level: string): string => (level === "fatal" ? "ERROR" : le
 
 /**
  * Returns a function that formats JSON lines according to a logback pattern, or null if the pattern contains
- * an unsupported conversion word. Zabra has no thread or class information, so `%t` is always `main`, `%C` is
- * `Zabra` and `%L` is 1. Extra fields are appended to the message as name=value.
+ * an unsupported conversion word. Zabra has no thread or class information, so `%t` is always `main`, `%L` is
+ * 1, and `%C` is `Zabra` except in audit lines. Extra fields are appended to the message as name=value.
  */
 export function createPatternLayout(pattern: string): ((line: string) => string) | null {
   const converters: Converter[] = [];
