@@ -93,11 +93,17 @@ function isCausedByOwnSnapshotFile(member: Member, lines: readonly string[]): bo
   return mismatches.length > 0 && mismatches.every(([, zxid]) => snapshotZxids.has(BigInt(zxid)));
 }
 
+/**
+ * Omits the mismatches that ZooKeeper's synchronization causes. Before 3.9.3, that includes those after a
+ * NullPointerException in `syncWithLeader` (ZOOKEEPER-4394), which makes a follower log transactions twice.
+ * ZooKeeper leaders trigger that exception too.
+ */
 function listMismatchesOutsideApacheSyncs(member: Member, members: readonly Member[]): string[] {
   const lines: string[] = [];
   const zabraSyncs = readSyncsFromZabra(member, members);
   let isInApacheSync = false;
-  for (const line of member.readLog("apache").split("\n")) {
+  const [text] = member.readLog("apache").split(/NullPointerException.*\n\s+at \S+Learner\.syncWithLeader\(/);
+  for (const line of text.split("\n")) {
     if (line.includes("Getting a snapshot from leader"))
       isInApacheSync = !zabraSyncs.some(({ time }) => line.startsWith(time));
     if (line.includes("Learner received NEWLEADER")) isInApacheSync = false;
