@@ -1,3 +1,4 @@
+import type { LearnerHandler } from "../../../src/core/zab/leader/learnerHandler.ts";
 import { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
 import { SeededRandom } from "../random.ts";
 import { SimulatedDisk } from "../simulatedDisk.ts";
@@ -7,11 +8,18 @@ import type { Mutant } from "./mutants/mutant.ts";
 import { toHex, type ViolationReporter } from "./oracles/reporter.ts";
 import { findSplitBrain } from "./oracles/splitBrain.ts";
 import type { ProcessDeps } from "./processInterfaces.ts";
-import type { Release } from "./release.ts";
+import { currentRelease, type Release } from "./release.ts";
 import type { Settings } from "./settings.ts";
 import type { SimulatedNetwork } from "./simulatedNetwork.ts";
 import type { SimulatedProcess } from "./simulatedProcess.ts";
 import type { VirtualTime } from "./virtualTime.ts";
+
+/** Returns the bytes queued for a learner, without the proposals that no quorum has acknowledged either. */
+function getLagBytes({ peer }: SimulatedProcess, handler: LearnerHandler): number {
+  let bytes = handler.out.totalBytes;
+  for (const { data } of peer?.leader?.server?.writePath.getOutstanding() ?? []) bytes -= data?.length ?? 0;
+  return bytes;
+}
 
 export interface ClusterOptions {
   readonly sids: readonly bigint[];
@@ -144,11 +152,13 @@ export class Cluster {
       return undefined;
     };
     const options = { sid, configs, settings, clockRate: this.#clockRates.get(sid) ?? 1, mutant };
-    const process = this.releases.getRelease(sid).createProcess(options, disk, this.#deps, random);
+    const release = this.releases.getRelease(sid);
+    const process = release.createProcess(options, disk, this.#deps, random);
     const closeLearner = process.closeLearner.bind(process);
     process.closeLearner = (handler) => {
-      if (handler.out.totalBytes > settings.bounds.learnerBytesMax)
-        this.#deps.processListener.onSlowLearner();
+      // The previous release counts uncommitted proposals toward the limit, and has no `totalBytes`.
+      const lagBytes = release === currentRelease ? getLagBytes(process, handler) : handler.out.length;
+      if (lagBytes > settings.bounds.learnerBytesMax) this.#deps.processListener.onSlowLearner();
       closeLearner(handler);
     };
     this.#processes.set(sid, process);

@@ -32,8 +32,8 @@ export interface LearnerMasterOptions {
   /** Whether to always sync learners with a snapshot (zookeeper.forceSnapshotSync). */
   readonly forceSnapshot: boolean;
   /**
-   * Maximum number of bytes queued for a learner. Beyond this limit, the learner is disconnected and must
-   * resync.
+   * Maximum number of bytes queued for a learner, in addition to uncommitted proposals. Beyond this limit,
+   * the learner is disconnected and must resync.
    */
   readonly maxOutboundBytes: number;
   /**
@@ -66,6 +66,8 @@ interface LearnerConnectionListener {
   onDisconnect(learner: LearnerHandler, phase: LearnerPhase): void;
   /** Called when the learner is up to date and serving clients. Omit it if this event is not needed. */
   onServing?(learner: LearnerHandler): void;
+  /** Returns the size of the uncommitted proposals. Only a leader sends those. */
+  getUncommittedBytes?(): number;
 }
 
 /** A new connection with the same ID as a learner that is already connected. */
@@ -103,6 +105,7 @@ export class LearnerConnections {
   #duplicateConnections: DuplicateConnection[] = [];
   readonly #warnedKeys = new Set<string>();
   #isStopped = false;
+  #maxQueuedBytes: number;
 
   constructor(
     options: LearnerMasterOptions,
@@ -116,6 +119,12 @@ export class LearnerConnections {
     this.#log = log;
     this.#nowMs = nowMs;
     this.#listener = listener;
+    this.#maxQueuedBytes = options.maxOutboundBytes;
+  }
+
+  /** The current limit on the bytes queued for a learner. */
+  get maxQueuedBytes(): number {
+    return this.#maxQueuedBytes;
   }
 
   get size(): number {
@@ -326,7 +335,7 @@ export class LearnerConnections {
       learner.largePacketSentMs = this.#nowMs();
     }
     const queuedBytes = learner.out.totalBytes;
-    if (queuedBytes > this.#options.maxOutboundBytes)
+    if (queuedBytes > this.#maxQueuedBytes && queuedBytes > this.#raiseQueueLimit())
       return this.disconnect(
         learner,
         `server ${learner.sid} is too slow: ${queuedBytes} bytes are queued for it`,
@@ -334,6 +343,17 @@ export class LearnerConnections {
     if (learner.isFlushing) return;
     learner.isFlushing = true;
     this.#network.flushToLearner(learner);
+  }
+
+  /**
+   * Returns the limit after making room for the uncommitted proposals, which globalOutstandingLimit bounds.
+   * They are queued for every follower, so a burst of large writes would otherwise cost the leader its
+   * quorum. The limit stays raised, because the slower learners receive the same burst after its commit.
+   */
+  #raiseQueueLimit(): number {
+    const neededBytes = this.#options.maxOutboundBytes + (this.#listener.getUncommittedBytes?.() ?? 0);
+    this.#maxQueuedBytes = Math.max(this.#maxQueuedBytes, neededBytes);
+    return this.#maxQueuedBytes;
   }
 
   /**

@@ -282,8 +282,23 @@ describe("Leader", () => {
 
     const slowReaderEnsemble = startEstablishedLeader({ maxOutboundBytes: 300 });
     openSession(slowReaderEnsemble);
-    for (let i = 0; i < 5; i++) slowReaderEnsemble.fixture.write(`/n${i}`);
+    for (let i = 0n; i < 8n; i++) {
+      slowReaderEnsemble.fixture.write(`/n${i}`);
+      slowReaderEnsemble.fixture.core.markLogged(epochZxid + 2n + i);
+      slowReaderEnsemble.fixture.send(slowReaderEnsemble.follower, PacketType.ACK, epochZxid + 2n + i);
+    }
     expect(slowReaderEnsemble.fixture.closedConnections[0]).to.match(/^2: server 2 is too slow/);
+  });
+
+  it("keeps its follower through a burst of uncommitted writes that exceeds the queue limit", () => {
+    const ensemble = startEstablishedLeader({ maxOutboundBytes: 3000 });
+    const { fixture, follower } = ensemble;
+    openSession(ensemble);
+    for (let i = 0; i < 20; i++) fixture.write(`/${"n".repeat(1000)}${i}`);
+    fixture.core.markLogged(epochZxid + 21n);
+    fixture.send(follower, PacketType.ACK, epochZxid + 21n);
+    expect(follower.out.totalBytes).to.be.above(20_000);
+    expect(fixture.closedConnections).to.deep.equal([]);
   });
 
   it("gives a learner time to log proposals that were queued during its synchronization", () => {
