@@ -54,7 +54,7 @@ export function assertCanJoin(
 
 /**
  * Throws if a standalone server has continued a member's data, as after a rollback. The epoch files then
- * still look like a member's. Returns the file that the server keeps current for this check, if it is missing.
+ * still look like a member's. Returns the file that the server updates for this check, if it is missing.
  *
  * @param list A list that the image of the data directory ignores.
  */
