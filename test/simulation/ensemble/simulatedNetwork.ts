@@ -145,15 +145,18 @@ export class SimulatedNetwork {
     const deliver = (): void => {
       if (tryDeliver()) this.#inFlightCounts.set(linkKey, this.countInFlight(from.sid, toSid) - 1);
     };
+    /** The paused process in whose socket buffer the message waits. The message is lost with that process. */
+    let holder: Endpoint | null = null;
     /** Attempts delivery. Returns true if the message was delivered or can never be delivered. */
     const tryDeliver = (): boolean => {
       const target = getTarget();
       if (this.#lastSequenceByLink.get(linkKey) !== sequence && this.isPartitioned(from.sid, toSid))
         return true;
       if (target === null || !target.isAlive || !from.isAlive) return true;
-      const waitMs = this.isPartitioned(from.sid, toSid)
-        ? retryDelayMs
-        : target.pausedUntilMs - this.time.nowMs;
+      if (holder !== null && holder !== target) return true;
+      const isBlocked = this.isPartitioned(from.sid, toSid);
+      const waitMs = isBlocked ? retryDelayMs : target.pausedUntilMs - this.time.nowMs;
+      if (!isBlocked) holder = target;
       if (waitMs > 0) this.time.schedule(waitMs, deliver);
       else onDeliver();
       return waitMs <= 0;

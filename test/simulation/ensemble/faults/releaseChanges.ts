@@ -18,6 +18,7 @@ export class ReleaseManager {
   readonly #cluster: ReleaseManagerDeps;
   readonly #previousRelease: Release | null;
   readonly #previousReleaseSids = new Set<bigint>();
+  readonly #switchCountBySid = new Map<bigint, number>();
 
   /**
    * If `lastRelease` is given, at least one server starts on that release and at least one on the current
@@ -36,6 +37,11 @@ export class ReleaseManager {
 
   getRelease(sid: bigint): Release {
     return this.#previousReleaseSids.has(sid) ? (this.#previousRelease ?? currentRelease) : currentRelease;
+  }
+
+  /** Returns how often the server has changed its release. */
+  countSwitches(sid: bigint): number {
+    return this.#switchCountBySid.get(sid) ?? 0;
   }
 
   /** Switches a random server to the other release. */
@@ -57,6 +63,7 @@ export class ReleaseManager {
     const cluster = this.#cluster;
     if (this.#previousRelease === null || this.#previousReleaseSids.has(sid) === isDowngrade) return;
     cluster.kill(sid);
+    this.#switchCountBySid.set(sid, this.countSwitches(sid) + 1);
     if (isDowngrade) this.#previousReleaseSids.add(sid);
     else this.#previousReleaseSids.delete(sid);
     cluster.trace(sid, `switched to ${this.getRelease(sid).name}`);

@@ -12,8 +12,8 @@ export class FaultModel {
   readonly #silentlyTruncatedSids = new Set<bigint>();
   /** Servers whose current disk has had files corrupted or removed. The damage can outlast a synchronization. */
   readonly #sidsWithAlteredFiles = new Set<bigint>();
-  /** Servers that have not synchronized since their disk was replaced. */
-  readonly #emptiedSids = new Set<bigint>();
+  /** Servers that have not synchronized since their disk was replaced, and their release switches then. */
+  readonly #emptiedSids = new Map<bigint, number>();
   readonly #cluster: Cluster;
   #hasLostData = false;
 
@@ -34,7 +34,7 @@ export class FaultModel {
   onDiskReplaced(sid: bigint): void {
     this.onDataLost(sid);
     this.#sidsWithAlteredFiles.delete(sid);
-    this.#emptiedSids.add(sid);
+    this.#emptiedSids.set(sid, this.#cluster.releases.countSwitches(sid));
   }
 
   hasAlteredFiles(sid: bigint): boolean {
@@ -59,8 +59,10 @@ export class FaultModel {
   getExemption(): string | null {
     if (this.#silentlyTruncatedSids.size > 0) return "corruption indistinguishable from a torn write";
     // The previous release can count a repeated vote from an earlier election, and then vote without data.
-    for (const sid of this.#emptiedSids)
-      if (this.#cluster.releases.getRelease(sid) !== currentRelease)
+    // The epoch that such a vote has established outlasts an upgrade.
+    const { releases } = this.#cluster;
+    for (const [sid, switchCount] of this.#emptiedSids)
+      if (releases.getRelease(sid) !== currentRelease || releases.countSwitches(sid) !== switchCount)
         return "the previous release has an empty disk";
     // As in ZooKeeper, startup deletes the file before it writes the first snapshot.
     const cluster = this.#cluster;
