@@ -12,7 +12,7 @@ export class FaultModel {
   readonly #silentlyTruncatedSids = new Set<bigint>();
   /** Servers whose current disk has had files corrupted or removed. The damage can outlast a synchronization. */
   readonly #sidsWithAlteredFiles = new Set<bigint>();
-  /** Servers that have not synchronized since their disk was replaced, and their release switches then. */
+  /** Servers that have not synchronized since their disk was replaced, and their late upgrades then. */
   readonly #emptiedSids = new Map<bigint, number>();
   readonly #cluster: Cluster;
   #hasLostData = false;
@@ -34,7 +34,7 @@ export class FaultModel {
   onDiskReplaced(sid: bigint): void {
     this.onDataLost(sid);
     this.#sidsWithAlteredFiles.delete(sid);
-    this.#emptiedSids.set(sid, this.#cluster.releases.countSwitches(sid));
+    this.#emptiedSids.set(sid, this.#cluster.releases.countLateUpgrades(sid));
   }
 
   hasAlteredFiles(sid: bigint): boolean {
@@ -61,8 +61,8 @@ export class FaultModel {
     // The previous release can count a repeated vote from an earlier election, and then vote without data.
     // The epoch that such a vote has established outlasts an upgrade.
     const { releases } = this.#cluster;
-    for (const [sid, switchCount] of this.#emptiedSids)
-      if (releases.getRelease(sid) !== currentRelease || releases.countSwitches(sid) !== switchCount)
+    for (const [sid, upgradeCount] of this.#emptiedSids)
+      if (releases.getRelease(sid) !== currentRelease || releases.countLateUpgrades(sid) !== upgradeCount)
         return "the previous release has an empty disk";
     // As in ZooKeeper, startup deletes the file before it writes the first snapshot.
     const cluster = this.#cluster;
