@@ -5,7 +5,16 @@
  *
  *   npm run compat:older -- [--versions 3.4.14,3.6.4,3.8.4,3.9.5] [--rounds 3] [--seed N] [--server zabra]
  */
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -54,6 +63,9 @@ async function checkVersion(version: string, dir: string): Promise<ServerState> 
     ...options,
     environment: { APACHE_VERSION: version },
   });
+  // ZooKeeper 3.4 can be killed during its first snapshot. The manual prescribes this setting for that case.
+  if (version.startsWith("3.4.") && !hasCompleteSnapshot(dir))
+    options = { ...options, settings: { ...options.settings, "snapshot.trust.empty": true } };
   const copyDir = `${dir}-ours`;
   try {
     cpSync(dir, copyDir, { recursive: true });
@@ -63,6 +75,15 @@ async function checkVersion(version: string, dir: string): Promise<ServerState> 
   } finally {
     rmSync(copyDir, { recursive: true, force: true });
   }
+}
+
+/** A complete snapshot of ZooKeeper 3.4 ends with the string "/". */
+function hasCompleteSnapshot(dir: string): boolean {
+  const snapshotDir = join(dir, "data/version-2");
+  return readdirSync(snapshotDir).some(
+    (name) =>
+      name.startsWith("snapshot.") && readFileSync(join(snapshotDir, name), "latin1").endsWith("\0\0\0\x01/"),
+  );
 }
 
 async function assertSameState(

@@ -260,7 +260,7 @@ export async function recover(
     if (file.name !== finalSnapshot?.name)
       await fixSnapshotSuffix(fileSystem, dirs.snapshots, file, files.snapshots, listener);
   } else if (!isInterruptedFirstStart(files.snapshots, truncatedCount, logs))
-    checkCanStartWithoutSnapshot(dirs, options, failedSnapshots, logs);
+    checkCanStartWithoutSnapshot(dirs, options, failedSnapshots, truncatedCount, logs);
   else
     listener.warn(
       `starting with an empty tree because ${dirs.snapshots} contains only an incomplete snapshot from ` +
@@ -526,14 +526,18 @@ function checkCanStartWithoutSnapshot(
   dirs: StorageDirs,
   options: RecoveryOptions,
   failedSnapshots: readonly FailedSnapshot[],
+  truncatedCount: number,
   logs: readonly LogFile[],
 ): void {
-  if (failedSnapshots.length > 0) {
+  // A standalone ZooKeeper 3.4 server that is killed during its first snapshot still has its whole history.
+  const hasWholeHistory = truncatedCount === failedSnapshots.length && logs.at(0)?.zxid === 1n;
+  if (failedSnapshots.length > 0 && !(hasWholeHistory && options.trustEmptySnapshot)) {
     const [{ name, reason }] = failedSnapshots;
     throw new ZabraError(
       `none of the ${failedSnapshots.length} snapshots in ${dirs.snapshots} is usable (newest: ${name}: ` +
         `${reason})`,
-      "restore a snapshot from a backup or another server",
+      "restore a snapshot from a backup or another server" +
+        (hasWholeHistory ? ", or replay all logs by starting once with snapshot.trust.empty=true" : ""),
       { code: "DAMAGED_SNAPSHOT" },
     );
   }

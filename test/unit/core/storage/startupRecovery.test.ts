@@ -251,6 +251,17 @@ describe("recovery of data directories written by ZooKeeper", () => {
     ]).to.deep.equal(["0xb", null, 0n]);
   });
 
+  it("replays all logs beside an interrupted first snapshot if trustEmptySnapshot is set", () =>
+    withGoldenCopy("snapbad_no_snapshot/data/version-2", async (dir) => {
+      writeFileSync(join(dir, "snapshot.5"), "");
+      const { error } = await runRecovery(dir);
+      expect(error?.message).to.include("snapshot.trust.empty=true");
+      const trustedOutcome = await runRecovery(dir, dir, { trustEmptySnapshot: true });
+      expect([trustedOutcome.error, trustedOutcome.lastZxid]).to.deep.equal([null, "0xb"]);
+      writeFileSync(join(dir, "snapshot.ff"), "");
+      expect((await runRecovery(dir, dir, { trustEmptySnapshot: true })).error).to.not.equal(null);
+    }));
+
   it("loads the data of each server in an ensemble", async () => {
     const lastZxids: string[] = [];
     for (const server of ["server1", "server2", "server3"]) {
