@@ -15,7 +15,7 @@ import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { readTextFile } from "../../core/storage/atomicFile.ts";
 import { hasCompleteLogs } from "../../core/storage/logDirectoryId.ts";
 import { classifyTailStrictly, findLastWrittenLog } from "../../core/storage/logReader.ts";
-import { detectCompression } from "../../core/storage/snapshotFormat.ts";
+import { detectCompression, inspectSnapshot } from "../../core/storage/snapshotFormat.ts";
 import { fsyncDirectory } from "../../node/durableWrites.ts";
 import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
@@ -272,7 +272,7 @@ async function loadCopy(
         if (details?.code !== "DAMAGED_SNAPSHOT" || details.file === undefined) return;
         onWarning(
           `${basename(details.file, ".gz")} in ${sourceDirs.snapshots} is corrupt or still being written, so ` +
-            "the backup needs an older snapshot; if this warning recurs, run zabra doctor on the server",
+            "the backup relies on the older files; if this warning recurs, run zabra doctor on the server",
         );
       },
     });
@@ -513,7 +513,7 @@ async function copyDataFiles(dirs: StorageDirs, targetDir: string, options: Copy
     signal.throwIfAborted();
     setProgress(`copying ${name}`);
     const sourcePath = join(dirs.snapshots, name);
-    const shouldCompress = gzip && /^snapshot\.[\da-f]+$/.test(name);
+    const shouldCompress = gzip && /^snapshot\.[\da-f]+$/.test(name) && !(await isTruncated(sourcePath));
     const targetPath = join(targetDir, shouldCompress ? `${name}.gz` : name);
     if (!shouldCompress && (await tryCloneFile(sourcePath, targetPath))) continue;
     const chunks = readFileChunks(sourcePath, "copying");
@@ -525,6 +525,16 @@ async function copyDataFiles(dirs: StorageDirs, targetDir: string, options: Copy
     signal.throwIfAborted();
     setProgress(`copying ${name}`);
     await copyLog(path, join(targetDir, name), index >= lastWrittenIndex, options);
+  }
+}
+
+/** Recovery recognizes an incomplete snapshot only if it is not compressed. */
+async function isTruncated(path: string): Promise<boolean> {
+  const file = await nodeFileSystem.open(path, "r");
+  try {
+    return (await inspectSnapshot(file)).isTruncated;
+  } finally {
+    await file.close();
   }
 }
 

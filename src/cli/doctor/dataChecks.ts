@@ -396,7 +396,7 @@ const warningTemplates: Readonly<Record<StartupWarning["code"], FindingTemplate>
   DAMAGED_SNAPSHOT: {
     kind: "damaged-snapshot",
     weight: "todo",
-    loss: "none, because an older snapshot and the transaction logs contain all the data",
+    loss: "none, because the other files contain all the data",
     next: { type: "rewriteSnapshot" },
   },
   REPLACED_LOGS: {

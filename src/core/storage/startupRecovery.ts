@@ -530,7 +530,11 @@ function checkCanStartWithoutSnapshot(
   logs: readonly LogFile[],
 ): void {
   // A standalone ZooKeeper 3.4 server that is killed during its first snapshot still has its whole history.
-  const hasWholeHistory = truncatedCount === failedSnapshots.length && logs.at(0)?.zxid === 1n;
+  // A snapshot of a later epoch can have come from a leader, with transactions that are in no log.
+  const hasWholeHistory =
+    truncatedCount === failedSnapshots.length &&
+    logs.at(0)?.zxid === 1n &&
+    failedSnapshots.every(({ zxid }) => zxid >> 32n === 0n);
   if (failedSnapshots.length > 0 && !(hasWholeHistory && options.trustEmptySnapshot)) {
     const [{ name, reason }] = failedSnapshots;
     throw new ZabraError(

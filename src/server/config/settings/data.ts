@@ -112,7 +112,7 @@ export const storageSettings = {
     default: false,
     description:
       "Allows startup with transaction logs but no snapshot. Use it once, for a data directory in which no " +
-      "snapshot was ever written.",
+      "complete snapshot was ever written.",
   },
   "serializeLastProcessedZxid.enabled": {
     kind: "prop",

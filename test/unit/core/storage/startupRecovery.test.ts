@@ -258,8 +258,11 @@ describe("recovery of data directories written by ZooKeeper", () => {
       expect(error?.message).to.include("snapshot.trust.empty=true");
       const trustedOutcome = await runRecovery(dir, dir, { trustEmptySnapshot: true });
       expect([trustedOutcome.error, trustedOutcome.lastZxid]).to.deep.equal([null, "0xb"]);
-      writeFileSync(join(dir, "snapshot.ff"), "");
-      expect((await runRecovery(dir, dir, { trustEmptySnapshot: true })).error).to.not.equal(null);
+      for (const name of ["snapshot.ff", "snapshot.200000000"]) {
+        writeFileSync(join(dir, name), "");
+        expect((await runRecovery(dir, dir, { trustEmptySnapshot: true })).error, name).to.not.equal(null);
+        rmSync(join(dir, name));
+      }
     }));
 
   it("loads the data of each server in an ensemble", async () => {
