@@ -59,15 +59,20 @@ async function checkVersion(version: string, dir: string): Promise<ServerState> 
     const oldVersionOptions = { ...options, environment: { APACHE_VERSION: version } };
     await runLoadAndKill("apache", dir, oldVersionOptions, writers, settings.killAfterMs);
   }
-  const expected = await loadState("apache", dir, {
+  let expected = await loadState("apache", dir, {
     ...options,
     environment: { APACHE_VERSION: version },
   });
-  // ZooKeeper 3.4 can be killed during its first snapshot. The manual prescribes this setting for that case.
-  if (version.startsWith("3.4.") && !hasCompleteSnapshot(dir))
-    options = { ...options, settings: { ...options.settings, "snapshot.trust.empty": true } };
   const copyDir = `${dir}-ours`;
   try {
+    // ZooKeeper 3.4 can be killed before it completes a snapshot, and the manual then prescribes this
+    // setting. A tree that starts empty has /zookeeper/config, so the current ZooKeeper is the reference.
+    if (version.startsWith("3.4.") && !hasCompleteSnapshot(dir)) {
+      options = { ...options, settings: { ...options.settings, "snapshot.trust.empty": true } };
+      cpSync(dir, copyDir, { recursive: true });
+      expected = await loadState("apache", copyDir, relocateOptions(options, copyDir));
+      rmSync(copyDir, { recursive: true });
+    }
     cpSync(dir, copyDir, { recursive: true });
     await assertSameState(version, expected, copyDir, options);
     await checkWritesAfterUpgrade(copyDir, options, writers);
