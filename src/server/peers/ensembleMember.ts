@@ -4,7 +4,6 @@ import { PeerState, type Notification } from "../../../protocol/records/election
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { DiskStorage, type ServerStorage } from "../../core/storage/diskStorage.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
-import { maxLearnerQueueBytes } from "../../core/zab/leader/learnerHandler.ts";
 import type { ConfigFiles } from "../../core/zab/peer/configStore.ts";
 import type { PeerOptions } from "../../core/zab/peer/options.ts";
 import type { PeerData } from "../../core/zab/peer/peerData.ts";
@@ -23,11 +22,12 @@ import type { LoadedData } from "../disk/serverDisk.ts";
 import type { RestoreResult } from "../disk/snapshotAndRestore.ts";
 import { createElectionListenError } from "../net/listenErrors.ts";
 import type { ServerContext } from "../runtime/context.ts";
+import { getTotalMemoryBytes } from "../runtime/limits/memoryMonitor.ts";
 import { ElectionConnections, type ElectionConnectionsListener } from "./electionConnections.ts";
 import type { ElectionFailure } from "./electionDialer.ts";
 import { LeaderConnection } from "./leaderSocket.ts";
 import type { MemberDeps, MemberInput, MemberOptions, UnlistedObserver } from "./memberDeps.ts";
-import { LearnerAcceptor } from "./quorumPortListener.ts";
+import { getMaxLearnerQueueBytes, LearnerAcceptor } from "./quorumPortListener.ts";
 import { RestoreForwarder } from "./restoreForwarder.ts";
 import type { DialTarget, PeerTransport } from "./transport.ts";
 import { UnidentifiedConnections } from "./unidentifiedConnections.ts";
@@ -328,6 +328,7 @@ export async function createMember(
   // Like ZooKeeper, back up zoo.cfg, because reconfigurations rewrite it.
   if (ensemble.reconfigEnabled && ensemble.isStatic && ensemble.configFile !== null)
     backUpConfig(ensemble.configFile, log);
+  const memoryBytes = Math.min(getTotalMemoryBytes(), config.memoryLimit?.bytes ?? Infinity);
   const member = new EnsembleMember(
     {
       ensemble,
@@ -336,7 +337,7 @@ export async function createMember(
       descriptors,
       tickTimeMs: sessions.tickTimeMs,
       maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
-      maxOutboundBytes: maxLearnerQueueBytes,
+      maxOutboundBytes: getMaxLearnerQueueBytes(memoryBytes),
       metrics,
       dir,
       snapshotSizeFactor: disk.snapshotSizeFactor,

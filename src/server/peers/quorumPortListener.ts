@@ -6,6 +6,7 @@ import type { LearnerPort } from "../../core/zab/learner/learner.ts";
 import type { LearnerStream } from "../../core/zab/peer/peerDisk.ts";
 import type { LearnerTransport } from "../../core/zab/peer/peerIo.ts";
 import type { ServerAddress } from "../../core/zab/quorum/quorumServer.ts";
+import { bytesPerMebibyte } from "../../util/byteSizes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { Fifo } from "../../util/fifo.ts";
 import { LogRateLimiter } from "../../util/logRateLimiter.ts";
@@ -49,6 +50,15 @@ export class PacketSizeMonitor {
  * closed immediately.
  */
 const maxLearnerConnections = 1000;
+
+/**
+ * Returns the maximum number of bytes queued for one learner, in addition to uncommitted proposals. ZooKeeper
+ * limits this queue only by its heap, and a learner that must resync disconnects its clients, so the limit
+ * grows with the memory that the server may use.
+ */
+export function getMaxLearnerQueueBytes(memoryBytes: number): number {
+  return Math.min(Math.max(memoryBytes / 8, 256 * bytesPerMebibyte), 1024 * bytesPerMebibyte);
+}
 
 /** Accepts and manages learner connections on a leader or observer master. */
 export class LearnerAcceptor implements LearnerTransport {

@@ -6,12 +6,6 @@ import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
 import type { LearnerBacklog } from "./learnerBacklog.ts";
 
 /**
- * Maximum number of bytes queued for one learner, in addition to uncommitted proposals. Beyond this limit,
- * `LearnerConnections.send` disconnects the learner, which must then resync.
- */
-export const maxLearnerQueueBytes = 256 * 1024 * 1024;
-
-/**
  * Tracks metrics for the packets queued for a learner until they are written (LearnerHandler.sendPackets).
  */
 class LearnerQueueMetrics {

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { PacketType, QuorumPacket } from "../../../../protocol/records/quorum.ts";
 import { writePacket } from "../../../../src/core/zab/packetCodec.ts";
-import { PacketSocket } from "../../../../src/server/peers/packetSocket.ts";
+import { maxWriteBytes, PacketSocket } from "../../../../src/server/peers/packetSocket.ts";
 import { createCertificate } from "../../../harness/certificates.ts";
 
 describe("PacketSocket", () => {
@@ -61,6 +61,37 @@ describe("PacketSocket", () => {
       }
       localSocket.end();
       expect((await buffer(remoteSocket)).equals(Buffer.concat(chunks))).to.equal(true);
+    });
+
+  for (const ending of ["onDrain", "end()", "write()"])
+    it(`sends a large output in order and in bounded writes before ${ending}`, async () => {
+      const socket = new PacketSocket(localSocket, 1000, {
+        updateClock: () => undefined,
+        dispatch: (callback) => callback(),
+        onData: () => undefined,
+        isFull: () => false,
+        onPauseChange: () => undefined,
+        onPacket: () => undefined,
+        onDrain: () => {
+          if (ending === "onDrain") localSocket.end();
+        },
+        onConnectionLost: () => undefined,
+      });
+      // The last write is too short to cause a drain event.
+      const parts = [Buffer.alloc(2 * maxWriteBytes + 10, "abcdefg"), Buffer.from("second")];
+      const out = new JuteWriter();
+      for (const part of parts) {
+        out.writeBytes(part);
+        socket.flush(out);
+      }
+      expect(localSocket.writableLength).to.be.at.most(maxWriteBytes);
+      expect(socket.isBackedUp).to.equal(true);
+      if (ending === "write()") {
+        parts.push(Buffer.from("third"));
+        void socket.write(parts[2]).then(() => localSocket.end());
+      }
+      if (ending === "end()") socket.end();
+      expect((await buffer(remoteSocket)).equals(Buffer.concat(parts))).to.equal(true);
     });
 
   it("pauses reading while isFull() returns true", async () => {
