@@ -94,6 +94,31 @@ export class JuteWriter {
     return parts;
   }
 
+  /** Like `takeParts`, but stops after the part that reaches `minBytes`. The rest stays in the writer. */
+  takeFirstParts(minBytes: number): Uint8Array[] {
+    this.seal();
+    const values = this.#sharedValues ?? [];
+    let count = 0;
+    let takenBytes = 0;
+    while (count < values.length && takenBytes < minBytes) takenBytes += values[count++].bytes.length;
+    this.sharedBytes -= takenBytes;
+    return values.splice(0, count).map(({ bytes }) => bytes);
+  }
+
+  /**
+   * Moves the buffer's content into referenced values, so that a long queue needs no large buffer, which
+   * would be copied each time it grows. Must not be called inside a frame.
+   */
+  seal(): void {
+    if (this.length === 0) return;
+    const values = this.#sharedValues ?? [];
+    this.#sharedValues = values.splice(values.findLastIndex(({ offset }) => offset === 0) + 1);
+    for (const bytes of this.#interleave(this.view().slice())) values.push({ offset: 0, bytes });
+    this.#sharedValues = values;
+    this.sharedBytes += this.length;
+    this.length = 0;
+  }
+
   /** Like `view`, but includes the referenced values. */
   viewParts(): Uint8Array[] {
     return this.#interleave(this.view());

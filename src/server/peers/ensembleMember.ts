@@ -337,7 +337,7 @@ export async function createMember(
       descriptors,
       tickTimeMs: sessions.tickTimeMs,
       maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
-      maxOutboundBytes: getMaxLearnerQueueBytes(memoryBytes),
+      maxOutboundBytes: getMaxLearnerQueueBytes(memoryBytes, ensemble.config.servers.size),
       metrics,
       dir,
       snapshotSizeFactor: disk.snapshotSizeFactor,
