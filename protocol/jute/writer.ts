@@ -94,17 +94,6 @@ export class JuteWriter {
     return parts;
   }
 
-  /** Like `takeParts`, but stops after the part that reaches `minBytes`. The rest stays in the writer. */
-  takeFirstParts(minBytes: number): Uint8Array[] {
-    this.seal();
-    const values = this.#sharedValues ?? [];
-    let count = 0;
-    let takenBytes = 0;
-    while (count < values.length && takenBytes < minBytes) takenBytes += values[count++].bytes.length;
-    this.sharedBytes -= takenBytes;
-    return values.splice(0, count).map(({ bytes }) => bytes);
-  }
-
   /**
    * Moves the buffer's content into referenced values, so that a long queue needs no large buffer, which
    * would be copied each time it grows. Must not be called inside a frame.

@@ -328,7 +328,6 @@ export async function createMember(
   // Like ZooKeeper, back up zoo.cfg, because reconfigurations rewrite it.
   if (ensemble.reconfigEnabled && ensemble.isStatic && ensemble.configFile !== null)
     backUpConfig(ensemble.configFile, log);
-  const memoryBytes = Math.min(getTotalMemoryBytes(), config.memoryLimit?.bytes ?? Infinity);
   const member = new EnsembleMember(
     {
       ensemble,
@@ -337,7 +336,11 @@ export async function createMember(
       descriptors,
       tickTimeMs: sessions.tickTimeMs,
       maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
-      maxOutboundBytes: getMaxLearnerQueueBytes(memoryBytes, ensemble.config.servers.size),
+      maxOutboundBytes: getMaxLearnerQueueBytes(
+        getTotalMemoryBytes(),
+        config.memoryLimit?.bytes ?? Infinity,
+        ensemble.config.servers.size,
+      ),
       metrics,
       dir,
       snapshotSizeFactor: disk.snapshotSizeFactor,

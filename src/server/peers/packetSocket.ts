@@ -7,7 +7,8 @@ import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { isSupersededAck, PacketSplitter } from "../../../protocol/packetSplitter.ts";
 import { QuorumPacket } from "../../../protocol/records/quorum.ts";
 import { enableDirectIo, writeParts } from "../../node/directSocketIo.ts";
-import { monotonicMs, setTimeout } from "../../node/realTime.ts";
+import { monotonicMs, setImmediate, setTimeout } from "../../node/realTime.ts";
+import { Fifo } from "../../util/fifo.ts";
 
 /** Maximum number of snapshot bytes buffered before the socket is paused. */
 const maxQueuedBytes = 4 * 1024 * 1024;
@@ -116,10 +117,10 @@ const keepAliveDelayMs = 1000;
 const maxUnsentBytes = 1024 * 1024;
 
 /**
- * Size at which `flushPart` ends a write. TLS copies and encrypts a write synchronously, so writing the whole
+ * Maximum number of bytes in one write. TLS copies and encrypts a write synchronously, so writing the whole
  * queue of a lagging learner would block the leader for seconds.
  */
-export const partialWriteBytes = 16 * 1024 * 1024;
+export const maxWriteBytes = 16 * 1024 * 1024;
 
 /** An output buffer larger than this is released after use. */
 const maxRetainedBufferBytes = 256 * 1024;
@@ -132,6 +133,8 @@ export class PacketSocket {
   #listener: PacketSocketListener;
   readonly #splitter: PacketSplitter;
   readonly #reader: JuteReader;
+  /** Output that has not been passed to the socket yet. No part is larger than `maxUnsentBytes`. */
+  readonly #pendingParts = new Fifo<Uint8Array>();
   #rawQueue: ChunkQueue | null = null;
   #isPaused = false;
   #isClosed = false;
@@ -153,10 +156,15 @@ export class PacketSocket {
     socket.on("end", () => this.#abort("closed by the peer"));
     socket.on("error", (error) => this.#abort(error.message));
     socket.on("close", () => {
+      this.#pendingParts.clear();
       this.#abort("closed");
       this.#listener.onClose?.(monotonicMs() - this.#closeStartedMs);
     });
-    socket.on("drain", () => this.#listener.onDrain());
+    socket.on("drain", () => {
+      // A fast peer could otherwise cause one drain event after another, without a turn of the event loop.
+      if (this.#pendingParts.length > 0) setImmediate(() => this.#writePendingParts());
+      else this.#listener.onDrain();
+    });
   }
 
   /** Replaces the listener. The new listener receives all packets after the current one. */
@@ -172,20 +180,15 @@ export class PacketSocket {
 
   /** Whether unsent output exceeds `maxUnsentBytes`. If so, `onDrain` is called once the peer catches up. */
   get isBackedUp(): boolean {
-    return this.#socket.writableLength > maxUnsentBytes;
+    return this.#socket.writableLength > maxUnsentBytes || this.#pendingParts.length > 0;
   }
 
-  /** Like `flush`, but leaves the end of a large output in `out`. In that case, `onDrain` will be called. */
-  flushPart(out: JuteWriter): void {
-    if (this.#isClosed || out.totalBytes <= partialWriteBytes) this.flush(out);
-    else writeParts(this.#socket, out.takeFirstParts(partialWriteBytes));
-  }
-
-  /** Writes the buffered output in a single write. */
+  /** Writes the buffered output, in a single write unless it exceeds `maxWriteBytes`. */
   flush(out: JuteWriter): void {
     if (out.totalBytes === 0) return;
     if (this.#socket instanceof Socket) out.shareFromBytes = minSharedBytes;
     if (this.#isClosed) out.clear();
+    else if (out.totalBytes > maxWriteBytes || this.#pendingParts.length > 0) this.#enqueue(out.takeParts());
     else if (out.sharedBytes > 0) writeParts(this.#socket, out.takeParts());
     else this.#socket.write(out.chunk());
     // Reuse the buffer only once a plaintext socket has sent everything. A TLS socket may still be encrypting
@@ -196,9 +199,35 @@ export class PacketSocket {
     else out.detach(4096);
   }
 
+  #enqueue(parts: readonly Uint8Array[]): void {
+    const wasEmpty = this.#pendingParts.length === 0;
+    for (const part of parts)
+      for (let start = 0; start < part.length; start += maxUnsentBytes)
+        this.#pendingParts.push(part.subarray(start, start + maxUnsentBytes));
+    if (wasEmpty) this.#writePendingParts();
+  }
+
+  /** Writes pending output up to a limit. The next drain event continues with the rest. */
+  #writePendingParts(limitBytes = maxWriteBytes): void {
+    if (this.#pendingParts.length === 0 || this.#socket.destroyed) return;
+    const parts: Uint8Array[] = [];
+    for (let bytes = 0; bytes + maxUnsentBytes <= limitBytes;) {
+      const part = this.#pendingParts.shift();
+      if (part === null) break;
+      parts.push(part);
+      bytes += part.length;
+    }
+    writeParts(this.#socket, parts);
+    if (this.#pendingParts.length > 0) return;
+    if (this.#isClosed) this.#socket.end();
+    // A short last write causes no drain event.
+    else if (!this.#socket.writableNeedDrain) this.#listener.onDrain();
+  }
+
   /** Writes bytes and resolves when the socket can accept more. Rejects if the connection is closed. */
   async write(bytes: Uint8Array): Promise<void> {
     if (this.#isClosed) throw new Error("the connection is closed");
+    this.#writePendingParts(Infinity);
     if (this.#socket.write(bytes)) return;
     await new Promise<void>((resolve) => {
       const finish = (): void => {
@@ -256,7 +285,7 @@ export class PacketSocket {
   end(): void {
     if (this.#isClosed) return;
     this.#markClosed();
-    this.#socket.end();
+    if (this.#pendingParts.length === 0) this.#socket.end();
     setTimeout(() => this.#socket.destroy(), lingerMs).unref();
   }
 

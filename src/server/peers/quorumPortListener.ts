@@ -54,11 +54,16 @@ const maxLearnerConnections = 1000;
 /**
  * Returns the maximum number of bytes queued for one learner, in addition to uncommitted proposals. ZooKeeper
  * limits this queue only by its heap, and a learner that must resync disconnects its clients, so the limit
- * grows with the memory that the server may use. Each learner can need its own copy of the data.
+ * grows with the memory that the server may use. Each learner can need its own copy of the data, so they
+ * share the machine's memory, whose exhaustion is fatal.
  */
-export function getMaxLearnerQueueBytes(memoryBytes: number, memberCount: number): number {
-  const shareBytes = memoryBytes / 4 / Math.max(memberCount - 1, 2);
-  return Math.min(Math.max(shareBytes, 256 * bytesPerMebibyte), 1024 * bytesPerMebibyte);
+export function getMaxLearnerQueueBytes(
+  machineBytes: number,
+  javaHeapBytes: number,
+  memberCount: number,
+): number {
+  const memoryBytes = Math.min(machineBytes / Math.max(memberCount - 1, 2), javaHeapBytes);
+  return Math.min(Math.max(memoryBytes / 4, 256 * bytesPerMebibyte), 1024 * bytesPerMebibyte);
 }
 
 /** Deferred output is moved out of its buffer at this size. See `JuteWriter.seal`. */
@@ -239,13 +244,13 @@ export class LearnerAcceptor implements LearnerTransport {
       // Drop closed learners. Otherwise, a learner that disconnected during a snapshot would stay queued
       // forever.
       if (handler === null || link === null || handler.isClosed) continue;
-      const { out } = handler;
-      if (!link.isStreaming && !link.socket.isBackedUp) link.socket.flushPart(out);
-      if (out.length > maxContiguousBytes) out.seal();
-      if (out.totalBytes > 0) this.#dirtyLearners.push(handler);
-      else {
+      if (link.isStreaming || link.socket.isBackedUp) {
+        if (handler.out.length > maxContiguousBytes) handler.out.seal();
+        this.#dirtyLearners.push(handler);
+      } else {
         handler.isFlushing = false;
         handler.queueMetrics.recordFlush(handler.sid, this.#options.metrics, this.#deps.clock.monotonicMs);
+        link.socket.flush(handler.out);
       }
     }
   }
@@ -257,13 +262,13 @@ export class LearnerAcceptor implements LearnerTransport {
     );
   }
 
-  /** Flushes `handler.out`, or only the start of a large backlog, then closes the connection. */
+  /** Flushes `handler.out`, then closes the connection. */
   closeLearner(handler: LearnerHandler): void {
     this.#recordConnectionLoss(handler);
     const link = getLink(handler);
     if (link === null) return;
     if (link.isStreaming) return link.socket.destroy();
-    link.socket.flushPart(handler.out);
+    link.socket.flush(handler.out);
     link.socket.end();
   }
 

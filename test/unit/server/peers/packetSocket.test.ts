@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { PacketType, QuorumPacket } from "../../../../protocol/records/quorum.ts";
 import { writePacket } from "../../../../src/core/zab/packetCodec.ts";
-import { PacketSocket, partialWriteBytes } from "../../../../src/server/peers/packetSocket.ts";
+import { maxWriteBytes, PacketSocket } from "../../../../src/server/peers/packetSocket.ts";
 import { createCertificate } from "../../../harness/certificates.ts";
 
 describe("PacketSocket", () => {
@@ -63,30 +63,36 @@ describe("PacketSocket", () => {
       expect((await buffer(remoteSocket)).equals(Buffer.concat(chunks))).to.equal(true);
     });
 
-  it("sends a large output in parts, and leaves the unsent bytes in the writer", async () => {
-    const out = new JuteWriter();
-    const socket = new PacketSocket(localSocket, 1000, {
-      updateClock: () => undefined,
-      dispatch: (callback) => callback(),
-      onData: () => undefined,
-      isFull: () => false,
-      onPauseChange: () => undefined,
-      onPacket: () => undefined,
-      onDrain: () => {
-        socket.flushPart(out);
-        if (out.totalBytes === 0) localSocket.end();
-      },
-      onConnectionLost: () => undefined,
+  for (const ending of ["onDrain", "end()", "write()"])
+    it(`sends a large output in order and in bounded writes before ${ending}`, async () => {
+      const socket = new PacketSocket(localSocket, 1000, {
+        updateClock: () => undefined,
+        dispatch: (callback) => callback(),
+        onData: () => undefined,
+        isFull: () => false,
+        onPauseChange: () => undefined,
+        onPacket: () => undefined,
+        onDrain: () => {
+          if (ending === "onDrain") localSocket.end();
+        },
+        onConnectionLost: () => undefined,
+      });
+      // The last write is too short to cause a drain event.
+      const parts = [Buffer.alloc(2 * maxWriteBytes + 10, "abcdefg"), Buffer.from("second")];
+      const out = new JuteWriter();
+      for (const part of parts) {
+        out.writeBytes(part);
+        socket.flush(out);
+      }
+      expect(localSocket.writableLength).to.be.at.most(maxWriteBytes);
+      expect(socket.isBackedUp).to.equal(true);
+      if (ending === "write()") {
+        parts.push(Buffer.from("third"));
+        void socket.write(parts[2]).then(() => localSocket.end());
+      }
+      if (ending === "end()") socket.end();
+      expect((await buffer(remoteSocket)).equals(Buffer.concat(parts))).to.equal(true);
     });
-    const chunks = Array.from({ length: 10 }, (_, i) => Buffer.alloc(partialWriteBytes / 4, i));
-    for (const chunk of chunks) {
-      out.writeBytes(chunk);
-      out.seal();
-    }
-    socket.flushPart(out);
-    expect(out.totalBytes).to.equal(1.5 * partialWriteBytes);
-    expect((await buffer(remoteSocket)).equals(Buffer.concat(chunks))).to.equal(true);
-  });
 
   it("pauses reading while isFull() returns true", async () => {
     const events: string[] = [];

@@ -10,11 +10,15 @@ import { UnidentifiedConnections } from "../../../../src/server/peers/unidentifi
 const mebibyte = 2 ** 20;
 
 describe("getMaxLearnerQueueBytes", () => {
-  const getLimit = (memory: number, memberCount: number) =>
-    getMaxLearnerQueueBytes(memory * mebibyte, memberCount) / mebibyte;
+  const getLimit = (memory: number, memberCount: number, heap = Infinity) =>
+    getMaxLearnerQueueBytes(memory * mebibyte, heap * mebibyte, memberCount) / mebibyte;
 
   it("grows with the memory, from 256 MiB to 1 GiB", () => {
     expect([512, 2048, 6144, 65_536].map((size) => getLimit(size, 3))).to.deep.equal([256, 256, 768, 1024]);
+  });
+
+  it("allows at most a quarter of -Xmx", () => {
+    expect([512, 2048, 8192].map((heap) => getLimit(6144, 3, heap))).to.deep.equal([256, 512, 768]);
   });
 
   it("divides a quarter of the memory among the other members", () => {
