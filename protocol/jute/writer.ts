@@ -117,7 +117,8 @@ export class JuteWriter {
     const parts: Uint8Array[] = [];
     let start = 0;
     for (const { offset, bytes } of this.#sharedValues ?? []) {
-      parts.push(ownBytes.subarray(start, offset), bytes);
+      if (offset > start) parts.push(ownBytes.subarray(start, offset));
+      parts.push(bytes);
       start = offset;
     }
     parts.push(ownBytes.subarray(start));
@@ -256,6 +257,11 @@ export class JuteWriter {
   writeOrShare(bytes: Uint8Array): void {
     if (this.shareFromBytes === 0 || bytes.length < this.shareFromBytes || !canShare(bytes))
       return this.writeBytes(bytes);
+    this.share(bytes);
+  }
+
+  /** References `bytes`, which must never change, instead of copying them. See `shareFromBytes`. */
+  share(bytes: Uint8Array): void {
     (this.#sharedValues ??= []).push({ offset: this.length, bytes });
     this.sharedBytes += bytes.length;
   }

@@ -54,8 +54,8 @@ const maxLearnerConnections = 1000;
 /**
  * Returns the maximum number of bytes queued for one learner, in addition to uncommitted proposals. ZooKeeper
  * limits this queue only by its heap, and a learner that must resync disconnects its clients, so the limit
- * grows with the memory that the server may use. Each learner can need its own copy of the data, so they
- * share the machine's memory, whose exhaustion is fatal.
+ * grows with the memory that the server may use. Each learner needs its own copy of small transactions, so
+ * the learners share the machine's memory, whose exhaustion is fatal.
  */
 export function getMaxLearnerQueueBytes(
   machineBytes: number,

@@ -11,7 +11,7 @@ import { assert } from "../../../util/assert.ts";
 import { copyBytes } from "../../../util/slabAllocator.ts";
 import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
 import type { CommittedLog } from "../../storage/committedLog.ts";
-import { writePacket } from "../packetCodec.ts";
+import { writePacket, writeSharedPacket } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { RoleListener } from "../roleInterfaces.ts";
 import { LearnerHandler, type LearnerPhase, type SyncKind } from "./learnerHandler.ts";
@@ -85,6 +85,11 @@ interface DuplicateConnection {
 const probeTimeoutTicks = 2;
 /** Maximum number of distinct warnings that `warnOnce` logs. */
 const maxDistinctWarnings = 64;
+
+/** A learner is lagging once its queue exceeds this fraction of the limit. */
+const laggingQueueFraction = 1 / 128;
+/** A reference to a smaller transaction would save little memory. */
+const minSharedTxnBytes = 1024;
 
 /** The default jute.maxbuffer. All learners are assumed to accept packets up to this size. */
 const defaultMaxPacketBytes = 0xfffff;
@@ -327,7 +332,9 @@ export class LearnerConnections {
   /** Queues a packet. Disconnects a slow learner if its outbound backlog exceeds the limit. */
   send(learner: LearnerHandler, type: PacketType, zxid: bigint, data: Uint8Array | null): void {
     if (learner.isClosed) return;
-    writePacket(learner.out, type, zxid, data);
+    if (data !== null && data.length >= minSharedTxnBytes && this.#shouldShare(learner, type))
+      writeSharedPacket(learner.out, type, zxid, data);
+    else writePacket(learner.out, type, zxid, data);
     learner.stats.recordSent(zxid, !learner.isFlushing);
     learner.queueMetrics.add(this.#nowMs());
     if (data !== null && data.length > defaultMaxPacketBytes) {
@@ -343,6 +350,15 @@ export class LearnerConnections {
     if (learner.isFlushing) return;
     learner.isFlushing = true;
     this.#network.flushToLearner(learner);
+  }
+
+  /**
+   * Returns whether to queue a packet's data without a copy. Transactions never change, so all lagging
+   * learners can share them. A learner that keeps up gets copies, which are cheaper to send.
+   */
+  #shouldShare({ out }: LearnerHandler, type: PacketType): boolean {
+    const isTxn = type === PacketType.PROPOSAL || type === PacketType.INFORM;
+    return isTxn && out.totalBytes > this.#options.maxOutboundBytes * laggingQueueFraction;
   }
 
   /**

@@ -8,6 +8,7 @@ import {
   LearnerRequest,
   PacketType,
   packetTypeName,
+  QuorumPacket,
   RevalidateRequest,
   RevalidateResponse,
 } from "../../../../../protocol/records/quorum.ts";
@@ -299,6 +300,20 @@ describe("Leader", () => {
     fixture.send(follower, PacketType.ACK, epochZxid + 21n);
     expect(follower.out.totalBytes).to.be.above(20_000);
     expect(fixture.closedConnections).to.deep.equal([]);
+  });
+
+  it("queues the transactions of a lagging follower without copying them", () => {
+    const ensemble = startEstablishedLeader();
+    const { fixture, follower } = ensemble;
+    openSession(ensemble);
+    for (let i = 0; i < 100; i++) fixture.write(`/${"n".repeat(2000)}${i}`);
+    expect(follower.out.totalBytes).to.be.above(200_000);
+    expect(follower.out.length).to.be.below(20_000);
+    const reader = new JuteReader(follower.out.copy());
+    const proposals = [];
+    while (reader.remaining > 0) proposals.push(QuorumPacket.read(reader));
+    for (const [i, { data }] of proposals.slice(-100).entries())
+      expect(Buffer.from(data ?? []).toString()).to.include(`n${i}`);
   });
 
   it("gives a learner time to log proposals that were queued during its synchronization", () => {
