@@ -94,20 +94,6 @@ export class JuteWriter {
     return parts;
   }
 
-  /**
-   * Moves the buffer's content into referenced values, so that a long queue needs no large buffer, which
-   * would be copied each time it grows. Must not be called inside a frame.
-   */
-  seal(): void {
-    if (this.length === 0) return;
-    const values = this.#sharedValues ?? [];
-    this.#sharedValues = values.splice(values.findLastIndex(({ offset }) => offset === 0) + 1);
-    for (const bytes of this.#interleave(this.view().slice())) values.push({ offset: 0, bytes });
-    this.#sharedValues = values;
-    this.sharedBytes += this.length;
-    this.length = 0;
-  }
-
   /** Like `view`, but includes the referenced values. */
   viewParts(): Uint8Array[] {
     return this.#interleave(this.view());
@@ -117,8 +103,7 @@ export class JuteWriter {
     const parts: Uint8Array[] = [];
     let start = 0;
     for (const { offset, bytes } of this.#sharedValues ?? []) {
-      if (offset > start) parts.push(ownBytes.subarray(start, offset));
-      parts.push(bytes);
+      parts.push(ownBytes.subarray(start, offset), bytes);
       start = offset;
     }
     parts.push(ownBytes.subarray(start));
@@ -257,13 +242,27 @@ export class JuteWriter {
   writeOrShare(bytes: Uint8Array): void {
     if (this.shareFromBytes === 0 || bytes.length < this.shareFromBytes || !canShare(bytes))
       return this.writeBytes(bytes);
-    this.share(bytes);
-  }
-
-  /** References `bytes`, which must never change, instead of copying them. See `shareFromBytes`. */
-  share(bytes: Uint8Array): void {
     (this.#sharedValues ??= []).push({ offset: this.length, bytes });
     this.sharedBytes += bytes.length;
+  }
+
+  /**
+   * References `range`, which must never change, regardless of `shareFromBytes`. Consecutive ranges of one
+   * buffer are merged.
+   */
+  shareRange(range: Uint8Array): void {
+    const values = (this.#sharedValues ??= []);
+    const last = values.at(-1);
+    const { buffer, byteOffset, length } = range;
+    this.sharedBytes += length;
+    if (
+      last?.offset === this.length &&
+      last.bytes.buffer === buffer &&
+      last.bytes.byteOffset + last.bytes.length === byteOffset
+    ) {
+      const bytes = new Uint8Array(buffer, last.bytes.byteOffset, last.bytes.length + length);
+      values[values.length - 1] = { offset: this.length, bytes };
+    } else values.push({ offset: this.length, bytes: range });
   }
 
   writeString(text: string | null): void {

@@ -27,15 +27,6 @@ export function writePacket(
   out.writeInt(-1);
 }
 
-/** Like `writePacket`, but references `data`, which must never change. */
-export function writeSharedPacket(out: JuteWriter, type: PacketType, zxid: bigint, data: Uint8Array): void {
-  out.writeInt(type);
-  out.writeLong(zxid);
-  out.writeInt(data.length);
-  out.share(data);
-  out.writeInt(-1);
-}
-
 /** Writes a REQUEST packet containing a LearnerRequest. Allocates no objects. */
 export function writeRequest(
   out: JuteWriter,

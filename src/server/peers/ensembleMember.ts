@@ -336,11 +336,7 @@ export async function createMember(
       descriptors,
       tickTimeMs: sessions.tickTimeMs,
       maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
-      maxOutboundBytes: getMaxLearnerQueueBytes(
-        getTotalMemoryBytes(),
-        config.memoryLimit?.bytes ?? Infinity,
-        ensemble.config.servers.size,
-      ),
+      maxOutboundBytes: getMaxLearnerQueueBytes(getTotalMemoryBytes(), config.memoryLimit?.bytes ?? Infinity),
       metrics,
       dir,
       snapshotSizeFactor: disk.snapshotSizeFactor,

@@ -203,9 +203,7 @@ export class PacketSocket {
     const wasEmpty = this.#pendingParts.length === 0;
     for (const part of parts)
       for (let start = 0; start < part.length; start += maxUnsentBytes)
-        this.#pendingParts.push(
-          part.length > maxUnsentBytes ? part.subarray(start, start + maxUnsentBytes) : part,
-        );
+        this.#pendingParts.push(part.subarray(start, start + maxUnsentBytes));
     if (wasEmpty) this.#writePendingParts();
   }
 

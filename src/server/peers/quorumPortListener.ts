@@ -54,20 +54,12 @@ const maxLearnerConnections = 1000;
 /**
  * Returns the maximum number of bytes queued for one learner, in addition to uncommitted proposals. ZooKeeper
  * limits this queue only by its heap, and a learner that must resync disconnects its clients, so the limit
- * grows with the memory that the server may use. Each learner needs its own copy of small transactions, so
- * the learners share the machine's memory, whose exhaustion is fatal.
+ * grows with the memory that the server may use.
  */
-export function getMaxLearnerQueueBytes(
-  machineBytes: number,
-  javaHeapBytes: number,
-  memberCount: number,
-): number {
-  const memoryBytes = Math.min(machineBytes / Math.max(memberCount - 1, 2), javaHeapBytes);
-  return Math.min(Math.max(memoryBytes / 4, 256 * bytesPerMebibyte), 1024 * bytesPerMebibyte);
+export function getMaxLearnerQueueBytes(machineBytes: number, javaHeapBytes: number): number {
+  const shareBytes = Math.min(machineBytes / 8, javaHeapBytes / 4);
+  return Math.min(Math.max(shareBytes, 256 * bytesPerMebibyte), 1024 * bytesPerMebibyte);
 }
-
-/** Deferred output is moved out of its buffer at this size. See `JuteWriter.seal`. */
-const maxContiguousBytes = bytesPerMebibyte;
 
 /** Accepts and manages learner connections on a leader or observer master. */
 export class LearnerAcceptor implements LearnerTransport {
@@ -244,10 +236,8 @@ export class LearnerAcceptor implements LearnerTransport {
       // Drop closed learners. Otherwise, a learner that disconnected during a snapshot would stay queued
       // forever.
       if (handler === null || link === null || handler.isClosed) continue;
-      if (link.isStreaming || link.socket.isBackedUp) {
-        if (handler.out.length > maxContiguousBytes) handler.out.seal();
-        this.#dirtyLearners.push(handler);
-      } else {
+      if (link.isStreaming || link.socket.isBackedUp) this.#dirtyLearners.push(handler);
+      else {
         handler.isFlushing = false;
         handler.queueMetrics.recordFlush(handler.sid, this.#options.metrics, this.#deps.clock.monotonicMs);
         link.socket.flush(handler.out);

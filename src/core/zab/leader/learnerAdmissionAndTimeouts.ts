@@ -11,10 +11,11 @@ import { assert } from "../../../util/assert.ts";
 import { copyBytes } from "../../../util/slabAllocator.ts";
 import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
 import type { CommittedLog } from "../../storage/committedLog.ts";
-import { writePacket, writeSharedPacket } from "../packetCodec.ts";
+import { writePacket } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { RoleListener } from "../roleInterfaces.ts";
 import { LearnerHandler, type LearnerPhase, type SyncKind } from "./learnerHandler.ts";
+import { SharedPackets } from "./sharedPackets.ts";
 
 /** The method to prefer once after an interrupted sync, so that the retry does not end the same way. */
 export type SyncRetryBySid = Map<bigint, { readonly kind: SyncKind; readonly peerZxid: bigint }>;
@@ -86,11 +87,6 @@ const probeTimeoutTicks = 2;
 /** Maximum number of distinct warnings that `warnOnce` logs. */
 const maxDistinctWarnings = 64;
 
-/** A learner is lagging once its queue exceeds this fraction of the limit. */
-const laggingQueueFraction = 1 / 128;
-/** A reference to a smaller transaction would save little memory. */
-const minSharedTxnBytes = 1024;
-
 /** The default jute.maxbuffer. All learners are assumed to accept packets up to this size. */
 const defaultMaxPacketBytes = 0xfffff;
 
@@ -109,6 +105,10 @@ export class LearnerConnections {
   /** New connections that are on hold because their server ID is already in use. */
   #duplicateConnections: DuplicateConnection[] = [];
   readonly #warnedKeys = new Set<string>();
+  readonly #followerPackets = new SharedPackets();
+  readonly #observerPackets = new SharedPackets();
+  /** A learner with a longer queue is lagging, and shares its packets with the other lagging learners. */
+  readonly #laggingQueueBytes: number;
   #isStopped = false;
   #maxQueuedBytes: number;
 
@@ -125,6 +125,7 @@ export class LearnerConnections {
     this.#nowMs = nowMs;
     this.#listener = listener;
     this.#maxQueuedBytes = options.maxOutboundBytes;
+    this.#laggingQueueBytes = Math.floor(options.maxOutboundBytes / 128);
   }
 
   /** The current limit on the bytes queued for a learner. */
@@ -332,9 +333,9 @@ export class LearnerConnections {
   /** Queues a packet. Disconnects a slow learner if its outbound backlog exceeds the limit. */
   send(learner: LearnerHandler, type: PacketType, zxid: bigint, data: Uint8Array | null): void {
     if (learner.isClosed) return;
-    if (data !== null && data.length >= minSharedTxnBytes && this.#shouldShare(learner, type))
-      writeSharedPacket(learner.out, type, zxid, data);
-    else writePacket(learner.out, type, zxid, data);
+    if (learner.out.totalBytes <= this.#laggingQueueBytes) writePacket(learner.out, type, zxid, data);
+    else if (learner.isParticipant) this.#followerPackets.write(learner.out, type, zxid, data);
+    else this.#observerPackets.write(learner.out, type, zxid, data);
     learner.stats.recordSent(zxid, !learner.isFlushing);
     learner.queueMetrics.add(this.#nowMs());
     if (data !== null && data.length > defaultMaxPacketBytes) {
@@ -350,15 +351,6 @@ export class LearnerConnections {
     if (learner.isFlushing) return;
     learner.isFlushing = true;
     this.#network.flushToLearner(learner);
-  }
-
-  /**
-   * Returns whether to queue a packet's data without a copy. Transactions never change, so all lagging
-   * learners can share them. A learner that keeps up gets copies, which are cheaper to send.
-   */
-  #shouldShare({ out }: LearnerHandler, type: PacketType): boolean {
-    const isTxn = type === PacketType.PROPOSAL || type === PacketType.INFORM;
-    return isTxn && out.totalBytes > this.#options.maxOutboundBytes * laggingQueueFraction;
   }
 
   /**

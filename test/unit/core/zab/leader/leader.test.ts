@@ -302,7 +302,7 @@ describe("Leader", () => {
     expect(fixture.closedConnections).to.deep.equal([]);
   });
 
-  it("queues the transactions of a lagging follower without copying them", () => {
+  it("keeps the queue of a lagging follower out of its own buffer", () => {
     const ensemble = startEstablishedLeader();
     const { fixture, follower } = ensemble;
     openSession(ensemble);
