@@ -22,7 +22,7 @@ import type { LoadedData } from "../disk/serverDisk.ts";
 import type { RestoreResult } from "../disk/snapshotAndRestore.ts";
 import { createElectionListenError } from "../net/listenErrors.ts";
 import type { ServerContext } from "../runtime/context.ts";
-import { getTotalMemoryBytes } from "../runtime/limits/memoryMonitor.ts";
+import { allocateExemptBuffer, getTotalMemoryBytes } from "../runtime/limits/memoryMonitor.ts";
 import { ElectionConnections, type ElectionConnectionsListener } from "./electionConnections.ts";
 import type { ElectionFailure } from "./electionDialer.ts";
 import { LeaderConnection } from "./leaderSocket.ts";
@@ -262,6 +262,7 @@ function createPeerOptions({ ensemble, ...options }: MemberOptions): Required<Pe
     ...options,
     ...ensemble,
     election: ensemble,
+    allocateQueueChunk: allocateExemptBuffer,
     forceSnapshot: forceSnapshotSync,
     hasObserverMasters: observerMasterPort !== null,
     queryOracle: oraclePath === null ? null : () => readOracleFile(oraclePath),

@@ -15,7 +15,7 @@ import { writePacket } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { RoleListener } from "../roleInterfaces.ts";
 import { LearnerHandler, type LearnerPhase, type SyncKind } from "./learnerHandler.ts";
-import { SharedPackets } from "./sharedPackets.ts";
+import { SharedPackets, type ChunkAllocator } from "./sharedPackets.ts";
 
 /** The method to prefer once after an interrupted sync, so that the retry does not end the same way. */
 export type SyncRetryBySid = Map<bigint, { readonly kind: SyncKind; readonly peerZxid: bigint }>;
@@ -37,6 +37,8 @@ export interface LearnerMasterOptions {
    * the learner is disconnected and must resync.
    */
   readonly maxOutboundBytes: number;
+  /** Allocates the memory that the queues of lagging learners share. */
+  readonly allocateQueueChunk?: ChunkAllocator | undefined;
   /**
    * Maximum number of concurrent syncs of each kind (zookeeper.leader.maxConcurrentSnapSyncs and
    * maxConcurrentDiffSyncs). Observers above the limit are rejected.
@@ -105,8 +107,8 @@ export class LearnerConnections {
   /** New connections that are on hold because their server ID is already in use. */
   #duplicateConnections: DuplicateConnection[] = [];
   readonly #warnedKeys = new Set<string>();
-  readonly #followerPackets = new SharedPackets();
-  readonly #observerPackets = new SharedPackets();
+  readonly #followerPackets: SharedPackets;
+  readonly #observerPackets: SharedPackets;
   /** A learner with a longer queue is lagging, and shares its packets with the other lagging learners. */
   readonly #laggingQueueBytes: number;
   #isStopped = false;
@@ -125,6 +127,8 @@ export class LearnerConnections {
     this.#nowMs = nowMs;
     this.#listener = listener;
     this.#maxQueuedBytes = options.maxOutboundBytes;
+    this.#followerPackets = new SharedPackets(options.allocateQueueChunk);
+    this.#observerPackets = new SharedPackets(options.allocateQueueChunk);
     this.#laggingQueueBytes = Math.floor(options.maxOutboundBytes / 128);
   }
 

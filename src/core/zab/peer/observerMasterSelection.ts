@@ -75,7 +75,7 @@ export class ObserverMasterRole {
   /** Starts listening for observers if observerMasterPort is configured. */
   start(server: ZooKeeperServer, epoch: number, learner: Learner): void {
     const { sid, tickTimeMs, initLimit, syncLimit, forceSnapshot, maxOutboundBytes } = this.#options;
-    const { maxConcurrentSyncs, metrics } = this.#options;
+    const { allocateQueueChunk, maxConcurrentSyncs, metrics } = this.#options;
     if (!this.#options.hasObserverMasters) return;
     assert(this.#master === null, "observer master is already running");
     const { data } = this.#history;
@@ -91,6 +91,7 @@ export class ObserverMasterRole {
         syncLimit,
         forceSnapshot: forceSnapshot || this.#config.hasAmbiguousZxids,
         maxOutboundBytes,
+        allocateQueueChunk,
         maxConcurrentSyncs,
         metrics,
       },

@@ -29,6 +29,7 @@ export interface PeerOptions {
   /** Whether to always sync learners with a snapshot (zookeeper.forceSnapshotSync). */
   readonly forceSnapshot: boolean;
   readonly maxOutboundBytes: number;
+  readonly allocateQueueChunk?: LearnerMasterOptions["allocateQueueChunk"];
   readonly maxConcurrentSyncs: LearnerMasterOptions["maxConcurrentSyncs"];
   readonly metrics?: LearnerMasterOptions["metrics"];
   readonly maxJuteLength: number;

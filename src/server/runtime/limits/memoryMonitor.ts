@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { getHeapStatistics, type HeapInfo } from "node:v8";
+import { allocateUninitialized, type Bytes } from "../../../../protocol/jute/strings.ts";
 import type { MemoryLevel, MemoryState } from "../../../core/requests/limits/lowMemory.ts";
 import { clearTimeout, delay, monotonicMs, setTimeout } from "../../../node/realTime.ts";
 import { runGc } from "../../../node/runtimeInternals.ts";
@@ -112,8 +113,24 @@ function createMemoryMeter(measure: (statistics: HeapInfo) => number): (limitByt
   };
 }
 
+let exemptBytes = 0;
+const exemptBuffers = new FinalizationRegistry<number>((size) => (exemptBytes -= size));
+
+/**
+ * Allocates a buffer that does not count toward the limit set by JVM options. It is for temporary data with a
+ * limit of its own, which must not make the server reject writes.
+ */
+export function allocateExemptBuffer(size: number): Bytes {
+  const bytes = allocateUninitialized(size);
+  exemptBytes += size;
+  exemptBuffers.register(bytes.buffer, size);
+  return bytes;
+}
+
 const measureHeap = createMemoryMeter((heap) => heap.used_heap_size);
-const measureHeapAndBuffers = createMemoryMeter((heap) => heap.used_heap_size + heap.external_memory);
+const measureHeapAndBuffers = createMemoryMeter(
+  (heap) => heap.used_heap_size + Math.max(heap.external_memory - exemptBytes, 0),
+);
 let oldGenerationBytes: number | undefined;
 
 /** Returns heap usage against the old generation limit, because young objects can be promoted at any time. */

@@ -1,0 +1,26 @@
+import { setImmediate as nextIteration } from "node:timers/promises";
+import { expect } from "chai";
+import {
+  allocateExemptBuffer,
+  collectGarbage,
+  createProcessMemory,
+} from "../../../../../src/server/runtime/limits/memoryMonitor.ts";
+
+describe("allocateExemptBuffer", () => {
+  it("leaves a buffer out of the usage of -Xmx for as long as the buffer lives", async () => {
+    const size = 64 * 2 ** 20;
+    const memory = createProcessMemory({ bytes: 2 ** 40, origin: "-Xmx1t" });
+    const measure = async () => {
+      for (let i = 0; i < 3; i++) {
+        collectGarbage();
+        await nextIteration();
+      }
+      return memory.getConfiguredUsage()?.used ?? NaN;
+    };
+    const baseline = await measure();
+    const buffers: Uint8Array[] = [allocateExemptBuffer(size)];
+    expect(await measure()).to.be.closeTo(baseline, size / 4);
+    buffers[0] = new Uint8Array(size);
+    expect(await measure()).to.be.closeTo(baseline + buffers[0].length, size / 4);
+  });
+});
