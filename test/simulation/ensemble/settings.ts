@@ -196,6 +196,7 @@ function samplePeerOptions(
     },
     forceSnapshot: sampler.pickFlag("forceSnapshotSync", false),
     maxOutboundBytes: bounds.learnerBytesMax,
+    allocateQueueChunk: undefined,
     maxConcurrentSyncs: { SNAP: maxConcurrentSyncs, DIFF: maxConcurrentSyncs },
     observerDelayMs: sampler.pick("observer.election.DelayMs", 200, 0),
     observerReconnectDelayMs: sampler.pick("observer.reconnectDelayMs", 0, 300),

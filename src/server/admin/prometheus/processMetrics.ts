@@ -4,7 +4,7 @@ import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import type { MetricDefinition } from "../../../core/metrics/metricDefinition.ts";
 import { monotonicMs, wallMs } from "../../../node/realTime.ts";
 import { countFileDescriptors } from "../../runtime/limits/fileDescriptors.ts";
-import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
+import { getCountedExternalBytes, type UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import { formatFamilyHeader, formatLabeledSamples, formatSample, formatSingleSample } from "./format.ts";
 import { processMetrics } from "./metricTable.ts";
 
@@ -82,8 +82,9 @@ function parseKilobytesToBytes(value: string | undefined): number {
  */
 function formatMemoryMetrics(usageByLimit: UsageByLimit): string {
   const javaHeap = usageByLimit.get("java_heap");
-  const { used_heap_size, total_heap_size, heap_size_limit, external_memory } = getHeapStatistics();
-  const znodeBytes = javaHeap === undefined ? 0 : external_memory;
+  const statistics = getHeapStatistics();
+  const { used_heap_size, total_heap_size, heap_size_limit, external_memory } = statistics;
+  const znodeBytes = javaHeap === undefined ? 0 : getCountedExternalBytes(statistics);
   const formatGauge = (metric: MetricDefinition, heap: number, nonheap: number): string =>
     formatLabeledSamples(metric, "area", Object.entries({ heap, nonheap }));
   return (

@@ -127,9 +127,14 @@ export function allocateExemptBuffer(size: number): Bytes {
   return bytes;
 }
 
+/** Returns the part of V8's external memory that counts toward the limit set by JVM options. */
+export function getCountedExternalBytes(heap: HeapInfo): number {
+  return Math.max(heap.external_memory - exemptBytes, 0);
+}
+
 const measureHeap = createMemoryMeter((heap) => heap.used_heap_size);
 const measureHeapAndBuffers = createMemoryMeter(
-  (heap) => heap.used_heap_size + Math.max(heap.external_memory - exemptBytes, 0),
+  (heap) => heap.used_heap_size + getCountedExternalBytes(heap),
 );
 let oldGenerationBytes: number | undefined;
 

@@ -1,6 +1,10 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect } from "chai";
 import {
+  GcMonitor,
+  renderProcessMetrics,
+} from "../../../../../src/server/admin/prometheus/processMetrics.ts";
+import {
   allocateExemptBuffer,
   collectGarbage,
   createProcessMemory,
@@ -22,5 +26,16 @@ describe("allocateExemptBuffer", () => {
     expect(await measure()).to.be.closeTo(baseline, size / 4);
     buffers[0] = new Uint8Array(size);
     expect(await measure()).to.be.closeTo(baseline + buffers[0].length, size / 4);
+  });
+
+  it("leaves a buffer out of the JVM heap metric", () => {
+    const usageByLimit = new Map([["java_heap", { used: 0, limit: 2 ** 40 }]] as const);
+    const scrape = () => {
+      const text = [...renderProcessMetrics(new GcMonitor(), usageByLimit)].join("");
+      return Number(/^jvm_memory_bytes_used\{area="heap",?\} (\S+)/m.exec(text)?.[1]);
+    };
+    const baseline = scrape();
+    const { length } = allocateExemptBuffer(32 * 2 ** 20);
+    expect(scrape()).to.be.below(baseline + length / 4);
   });
 });
