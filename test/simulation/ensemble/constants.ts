@@ -58,6 +58,8 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
   "zab/learner/syncWithLeader.ts": { maxQueuedBytes: [512], maxCommittedBytes: [1, 1000] },
   "zab/observerMaster.ts": { maxPendingRevalidations: [1], minPruneThreshold: [1] },
   "zab/leader/learnerBacklog.ts": { diffChunkBytes: [200], maxCachedBytes: [300, 1000] },
+  "zab/leader/learnerAdmissionAndTimeouts.ts": { laggingQueueDivisor: [10_000_000] },
+  "zab/leader/sharedPackets.ts": { chunkBytes: [500] },
   "zab/leader/learnerSyncer.ts": { maxBacklogGrowthBytes: [20_000], maxInterruptedSyncs: [1] },
   "zab/peer/peerDisk.ts": { maxBurstBytes: [200] },
   "zab/roleInterfaces.ts": { syncProgressIntervalMs: [20] },

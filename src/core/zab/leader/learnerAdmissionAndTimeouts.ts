@@ -89,6 +89,9 @@ const probeTimeoutTicks = 2;
 /** Maximum number of distinct warnings that `warnOnce` logs. */
 const maxDistinctWarnings = 64;
 
+/** The queue limit divided by this number is the size above which a learner is lagging. */
+const laggingQueueDivisor = 128;
+
 /** The default jute.maxbuffer. All learners are assumed to accept packets up to this size. */
 const defaultMaxPacketBytes = 0xfffff;
 
@@ -129,7 +132,7 @@ export class LearnerConnections {
     this.#maxQueuedBytes = options.maxOutboundBytes;
     this.#followerPackets = new SharedPackets(options.allocateQueueChunk);
     this.#observerPackets = new SharedPackets(options.allocateQueueChunk);
-    this.#laggingQueueBytes = Math.floor(options.maxOutboundBytes / 128);
+    this.#laggingQueueBytes = Math.floor(options.maxOutboundBytes / laggingQueueDivisor);
   }
 
   /** The current limit on the bytes queued for a learner. */

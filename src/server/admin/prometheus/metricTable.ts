@@ -98,7 +98,8 @@ export const processMetrics = {
   jvmMemoryBytesUsed: define("gauge", "jvm_memory_bytes_used", "zk3.9", {
     description:
       "Used memory. The `area` label is `heap` for the V8 heap, or `nonheap` for external memory, which " +
-      "holds most znode data. If a Java heap size is in effect, `heap` includes the external memory that counts toward it.",
+      "holds most znode data. If a Java heap size is in effect, `heap` includes the external memory " +
+      "that counts toward that limit.",
   }),
   jvmMemoryBytesCommitted: define("gauge", "jvm_memory_bytes_committed", "zk3.9", {
     description: "Allocated memory, by `area`.",

@@ -166,6 +166,9 @@ export const syncMutants: Mutants = {
       { file: "zab/leader/learnerSyncer.ts", before: "backlog.getLogRange() !== null || ", after: "" },
     ],
   },
+  "general: lagging learners receive the previous shared packet again": {
+    patches: [{ file: "zab/leader/sharedPackets.ts", before: " || zxid !== this.#lastZxid", after: "" }],
+  },
   "catching up: a DIFF from the log continues after a transaction that the leader does not have": {
     faultKinds: ["falseStart", "isolateLeader"],
     settings: { "storage/committedLog.ts:minCommitLogCount": 1, snapshotSizeFactor: 100 },
