@@ -4,6 +4,9 @@ import { clearImmediate, setImmediate } from "../../node/realTime.ts";
 import type { MemoryGuard } from "./limits/memoryMonitor.ts";
 import type { ReadLatencyRecorder } from "./time/readLatency.ts";
 
+/** Maximum number of connections accepted between two flushes. Accepting them takes a few milliseconds. */
+export const maxAcceptsPerFlush = 16;
+
 /** The server components that have work to do at the end of an event-loop iteration. */
 export interface FlushDeps {
   readonly storage: Pick<ServerStorage, "flush" | "flushIfDue" | "hasBufferedTxns">;
@@ -47,6 +50,8 @@ export class FlushScheduler {
    */
   #inputChunkCount = 0;
   #isFlushing = false;
+  #hasAcceptedInIteration = false;
+  #acceptsSinceFlush = 0;
 
   /**
    * @param isStandalone True for a standalone server that does not share its process with an application or
@@ -64,8 +69,25 @@ export class FlushScheduler {
 
   /** Schedules the end-of-iteration flush. Cheap if it is already scheduled. */
   request(): void {
-    this.#immediate ??= setImmediate(() => this.run());
+    this.#immediate ??= setImmediate(this.#onIterationEnd);
   }
+
+  /**
+   * Postpones the flush by one iteration, because Node accepts only one connection per iteration and more may
+   * be waiting. Without replies, the connected clients send little, so that iteration is short. Otherwise an
+   * overloaded server would accept connections more slowly than their clients time out and connect again.
+   */
+  onConnectionAccepted(): void {
+    this.#hasAcceptedInIteration = true;
+    this.#acceptsSinceFlush++;
+    this.request();
+  }
+
+  readonly #onIterationEnd = (): void => {
+    if (!this.#hasAcceptedInIteration || this.#acceptsSinceFlush >= maxAcceptsPerFlush) return this.run();
+    this.#hasAcceptedInIteration = false;
+    this.#immediate = setImmediate(this.#onIterationEnd);
+  };
 
   /**
    * Called after a chunk of client requests has been handled. `isComplete` is true if no request was deferred
@@ -87,6 +109,8 @@ export class FlushScheduler {
   /** Runs the end-of-iteration flush immediately. */
   run(): void {
     this.#cancel();
+    this.#hasAcceptedInIteration = false;
+    this.#acceptsSinceFlush = 0;
     const deps = this.#deps;
     if (deps === null) return;
     // Send proposals before starting the local sync, because a learner's ack takes longer than that sync.
