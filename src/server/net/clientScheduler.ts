@@ -18,11 +18,6 @@ const maxBusyBatchSize = 256;
  * as many. Throughput is the same for 32 and 128, but smaller batches let new connections in sooner.
  */
 const flushBatchSize = 64;
-/**
- * Maximum number of replies to active clients in the first batch after a connection was accepted. More
- * connections may be waiting, and each needs its own event-loop iteration.
- */
-const flushBatchSizeAfterAccept = 16;
 /** A client served within this time counts as active, rather than as part of a thundering herd. */
 const activeWindowMs = 1000;
 
@@ -52,7 +47,7 @@ export class ClientScheduler<T extends SchedulableClient> {
     this.#clock = clock;
   }
 
-  /** Returns whether the client can be served in this iteration. If not, the client must call `enqueue`. */
+  /** Returns whether the client can be served before this flush. If not, the client must call `enqueue`. */
   tryAdmit(client: T): boolean {
     const { monotonicMs } = this.#clock;
     const isActive = monotonicMs - client.lastServedMs < activeWindowMs;
@@ -68,7 +63,7 @@ export class ClientScheduler<T extends SchedulableClient> {
     this.#scheduleBatch();
   }
 
-  /** Resets the client budget at the end of an iteration. */
+  /** Resets the client budget. Called once per flush. */
   resetBudget(): void {
     this.#remainingBudget = clientBatchSize;
   }
@@ -97,10 +92,9 @@ export class ClientScheduler<T extends SchedulableClient> {
 export type OutputKind = "activeReply" | "idleReply" | "notification";
 
 /**
- * The connections that have output to write, in one FIFO queue for each `OutputKind`. Every event-loop
- * iteration writes one batch from each queue. No client is overtaken by a client of the same kind, and
- * neither a burst of idle clients nor a watch event for thousands of clients delays the replies to active
- * clients.
+ * The connections that have output to write, in one FIFO queue for each `OutputKind`. Every flush writes
+ * one batch from each queue. No client is overtaken by a client of the same kind, and neither a burst of idle
+ * clients nor a watch event for thousands of clients delays the replies to active clients.
  *
  * Limiting the replies also limits the requests that arrive in response, which keeps iterations short under
  * sustained load. That matters because Node accepts only one connection per iteration.
@@ -109,12 +103,6 @@ export class FlushQueue<T extends object> {
   readonly #activeReplies = new Fifo<T>();
   readonly #idleReplies = new Fifo<T>();
   readonly #notifications = new Fifo<T>();
-  #activeBatchSize = flushBatchSize;
-
-  /** Shortens the next batch, so that the event loop accepts the next connection sooner. */
-  onConnectionAccepted(): void {
-    this.#activeBatchSize = flushBatchSizeAfterAccept;
-  }
 
   push(item: T, kind: OutputKind): void {
     if (kind === "activeReply") this.#activeReplies.push(item);
@@ -124,8 +112,7 @@ export class FlushQueue<T extends object> {
 
   /** Calls `write` for the oldest items of each kind. Returns whether any items remain. */
   flushBatch(write: (item: T) => void): boolean {
-    writeBatch(this.#activeReplies, this.#activeBatchSize, write);
-    this.#activeBatchSize = flushBatchSize;
+    writeBatch(this.#activeReplies, flushBatchSize, write);
     writeBatch(this.#idleReplies, busyBatchRatio * flushBatchSize, write);
     writeBatch(this.#notifications, busyBatchRatio * flushBatchSize, write);
     return this.#activeReplies.length + this.#idleReplies.length + this.#notifications.length > 0;

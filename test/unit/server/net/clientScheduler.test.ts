@@ -77,15 +77,6 @@ describe("FlushQueue", () => {
     expect(Math.max(...writeCounts) - Math.min(...writeCounts)).to.be.at.most(1);
   });
 
-  it("shortens only the first batch of active replies after a connection is accepted", () => {
-    const flushQueue = new FlushQueue<{ id: number }>();
-    for (let id = 0; id < 200; id++) flushQueue.push({ id }, "activeReply");
-    flushQueue.onConnectionAccepted();
-    const batchSizes = [0, 0];
-    for (const index of batchSizes.keys()) flushQueue.flushBatch(() => void batchSizes[index]++);
-    expect(batchSizes).to.deep.equal([16, 64]);
-  });
-
   for (const backlogKind of kinds) {
     it(`writes other kinds of output immediately while a backlog of ${backlogKind} drains in order`, () => {
       const flushQueue = new FlushQueue<{ id: number }>();
