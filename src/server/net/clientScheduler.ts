@@ -47,7 +47,7 @@ export class ClientScheduler<T extends SchedulableClient> {
     this.#clock = clock;
   }
 
-  /** Returns whether the client can be served before this flush. If not, the client must call `enqueue`. */
+  /** Returns whether the client can be served immediately. If not, the client must call `enqueue`. */
   tryAdmit(client: T): boolean {
     const { monotonicMs } = this.#clock;
     const isActive = monotonicMs - client.lastServedMs < activeWindowMs;

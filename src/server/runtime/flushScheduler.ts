@@ -31,7 +31,7 @@ export interface FlushListener {
 /**
  * Batches the output of one event-loop iteration. The poll phase first handles all input. The check phase
  * then writes once to the log and once to each connection. Any code that passes input to a state machine must
- * call `request` to schedule this flush.
+ * call `request` to schedule this flush. See `onConnectionAccepted` for when it is postponed.
  */
 export class FlushScheduler {
   /** Writes to the other servers. Null on a standalone server. */
