@@ -7,8 +7,23 @@ import { expect } from "chai";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { PacketType, QuorumPacket } from "../../../../protocol/records/quorum.ts";
 import { writePacket } from "../../../../src/core/zab/packetCodec.ts";
-import { maxWriteBytes, PacketSocket } from "../../../../src/server/peers/packetSocket.ts";
+import {
+  maxWriteBytes,
+  PacketSocket,
+  type PacketSocketListener,
+} from "../../../../src/server/peers/packetSocket.ts";
 import { createCertificate } from "../../../harness/certificates.ts";
+
+const idleListener: PacketSocketListener = {
+  updateClock: () => undefined,
+  dispatch: (callback) => callback(),
+  onData: () => undefined,
+  isFull: () => false,
+  onPauseChange: () => undefined,
+  onPacket: () => undefined,
+  onDrain: () => undefined,
+  onConnectionLost: () => undefined,
+};
 
 describe("PacketSocket", () => {
   let server: Server;
@@ -40,16 +55,7 @@ describe("PacketSocket", () => {
         remoteSocket = connectTls({ socket: remoteSocket, rejectUnauthorized: false });
         await once(remoteSocket, "secureConnect");
       }
-      const socket = new PacketSocket(localSocket, 1000, {
-        updateClock: () => undefined,
-        dispatch: (callback) => callback(),
-        onData: () => undefined,
-        isFull: () => false,
-        onPauseChange: () => undefined,
-        onPacket: () => undefined,
-        onDrain: () => undefined,
-        onConnectionLost: () => undefined,
-      });
+      const socket = new PacketSocket(localSocket, 1000, idleListener);
       const out = new JuteWriter();
       const chunks: Buffer[] = [];
       while (!socket.isBackedUp) {
@@ -66,16 +72,10 @@ describe("PacketSocket", () => {
   for (const ending of ["onDrain", "end()", "write()"])
     it(`sends a large output in order and in bounded writes before ${ending}`, async () => {
       const socket = new PacketSocket(localSocket, 1000, {
-        updateClock: () => undefined,
-        dispatch: (callback) => callback(),
-        onData: () => undefined,
-        isFull: () => false,
-        onPauseChange: () => undefined,
-        onPacket: () => undefined,
+        ...idleListener,
         onDrain: () => {
           if (ending === "onDrain") localSocket.end();
         },
-        onConnectionLost: () => undefined,
       });
       // The last write is too short to cause a drain event.
       const parts = [Buffer.alloc(2 * maxWriteBytes + 10, "abcdefg"), Buffer.from("second")];
@@ -100,9 +100,7 @@ describe("PacketSocket", () => {
     let onPacket = (): void => undefined;
     const waitForPacket = (): Promise<void> => new Promise((resolve) => (onPacket = resolve));
     const socket = new PacketSocket(localSocket, 1000, {
-      updateClock: () => undefined,
-      dispatch: (callback) => callback(),
-      onData: () => undefined,
+      ...idleListener,
       isFull: () => isFull,
       onPauseChange: (isPaused) => void events.push(isPaused ? "held" : "read"),
       onPacket: ({ zxid }) => {
@@ -110,7 +108,6 @@ describe("PacketSocket", () => {
         isFull = zxid === 1n;
         onPacket();
       },
-      onDrain: () => undefined,
       onConnectionLost: (reason) => void events.push(reason),
     });
     const send = (zxid: bigint): void =>
@@ -137,14 +134,8 @@ describe("PacketSocket", () => {
     let onDrain = (): void => undefined;
     const drainPromise = new Promise<void>((resolve) => (onDrain = resolve));
     const socket = new PacketSocket(localSocket, 1000, {
-      updateClock: () => undefined,
-      dispatch: (callback) => callback(),
-      onData: () => undefined,
-      isFull: () => false,
-      onPauseChange: () => undefined,
+      ...idleListener,
       onDrain: () => onDrain(),
-      onPacket: () => undefined,
-      onConnectionLost: () => undefined,
     });
     expect(socket.isBackedUp).to.equal(false);
     const writer = new JuteWriter(1 << 20);
@@ -163,12 +154,7 @@ describe("PacketSocket", () => {
     const data = new Uint8Array(3 << 20);
     const receivedLengthPromise = new Promise((resolve) => {
       const socket = new PacketSocket(localSocket, data.length, {
-        updateClock: () => undefined,
-        dispatch: (callback) => callback(),
-        onData: () => undefined,
-        isFull: () => false,
-        onPauseChange: () => undefined,
-        onDrain: () => undefined,
+        ...idleListener,
         onPacket: (packet) => resolve(packet.data?.length),
         onConnectionLost: resolve,
       });
@@ -185,16 +171,7 @@ describe("PacketSocket", () => {
       keepAliveCalls.push(options);
       return setKeepAlive(...options);
     };
-    const socket = new PacketSocket(localSocket, 1000, {
-      updateClock: () => undefined,
-      dispatch: (callback) => callback(),
-      onData: () => undefined,
-      isFull: () => false,
-      onPauseChange: () => undefined,
-      onDrain: () => undefined,
-      onPacket: () => undefined,
-      onConnectionLost: () => undefined,
-    });
+    const socket = new PacketSocket(localSocket, 1000, idleListener);
     expect(keepAliveCalls).to.deep.equal([]);
     socket.enableKeepAlive();
     expect(keepAliveCalls).to.deep.equal([[true, 1000]]);
