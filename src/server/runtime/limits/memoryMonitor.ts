@@ -114,7 +114,13 @@ function createMemoryMeter(measure: (statistics: HeapInfo) => number): (limitByt
 }
 
 let exemptBytes = 0;
-const exemptBuffers = new FinalizationRegistry<number>((size) => (exemptBytes -= size));
+const exemptBufferSizes = new Map<WeakRef<object>, number>();
+const exemptBufferFinalizer = new FinalizationRegistry(forgetExemptBuffer);
+
+function forgetExemptBuffer(reference: WeakRef<object>): void {
+  exemptBytes -= exemptBufferSizes.get(reference) ?? 0;
+  exemptBufferSizes.delete(reference);
+}
 
 /**
  * Allocates a buffer that does not count toward the limit set by JVM options. It is for temporary data with a
@@ -122,8 +128,10 @@ const exemptBuffers = new FinalizationRegistry<number>((size) => (exemptBytes -=
  */
 export function allocateExemptBuffer(size: number): Bytes {
   const bytes = allocateUninitialized(size);
+  const reference = new WeakRef(bytes.buffer);
   exemptBytes += size;
-  exemptBuffers.register(bytes.buffer, size);
+  exemptBufferSizes.set(reference, size);
+  exemptBufferFinalizer.register(bytes.buffer, reference);
   return bytes;
 }
 
@@ -207,6 +215,9 @@ export function getProcessUsage(): MemoryUsage | null {
 /** Runs a full garbage collection. This pauses the process for about one second per gigabyte of heap. */
 export function collectGarbage(): void {
   runGc("major");
+  // Callers measure at once, but finalizers run in a later iteration of the event loop.
+  for (const reference of exemptBufferSizes.keys())
+    if (reference.deref() === undefined) forgetExemptBuffer(reference);
 }
 
 /** Callbacks that the guard uses to query and notify the server. */

@@ -28,6 +28,20 @@ describe("allocateExemptBuffer", () => {
     expect(await measure()).to.be.closeTo(baseline + buffers[0].length, size / 4);
   });
 
+  it("reports the same usage of -Xmx immediately after the collection that frees a buffer", async () => {
+    const size = 64 * 2 ** 20;
+    const memory = createProcessMemory({ bytes: 2 ** 40, origin: "-Xmx1t" });
+    const counted = new Uint8Array(size);
+    const buffers = [allocateExemptBuffer(size)];
+    await nextIteration();
+    collectGarbage();
+    await nextIteration();
+    const baseline = memory.getConfiguredUsage()?.used ?? NaN;
+    buffers.pop();
+    collectGarbage();
+    expect(memory.getConfiguredUsage()?.used).to.be.closeTo(baseline, counted.length / 4);
+  });
+
   it("leaves a buffer out of the JVM heap metric", () => {
     const usageByLimit = new Map([["java_heap", { used: 0, limit: 2 ** 40 }]] as const);
     const scrape = () => {
