@@ -6,8 +6,9 @@ import { join } from "node:path";
  * Returns the third-party license notice for the npm packages that the bundled files in `modules` belong to.
  */
 export function collectLicenses(modules) {
+  // A package can be nested in another, or be reached through a symbolic link to another directory.
   const packageDirs = modules.flatMap(
-    (path) => /^node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(path) ?? [],
+    (path) => /^(?:.*[\\/])?node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(path) ?? [],
   );
   const licenseTexts = Array.from(new Set(packageDirs), (packageDir) => {
     const { name, version, license } = JSON.parse(readFileSync(join(packageDir, "package.json"), "utf8"));
