@@ -248,11 +248,13 @@ export class RequestRecorder {
   /** Records a read's latency. Most reads are answered immediately; the rest had to wait for a write. */
   #recordReadLatency(latencyMs: number): void {
     const latencies = this.#latencies;
-    if (latencyMs <= 0) {
-      if (latencies !== null) latencies.immediateReadCount++;
-      return;
-    }
-    latencies?.read.add(latencyMs * ticksPerMs);
+    if (latencyMs > 0) this.#recordDelayedRead(latencyMs);
+    else if (latencies !== null) latencies.immediateReadCount++;
+  }
+
+  /** A separate method, so that `#recordReadLatency` is small enough for V8 to inline. */
+  #recordDelayedRead(latencyMs: number): void {
+    this.#latencies?.read.add(latencyMs * ticksPerMs);
     this.#delayedReadCount++;
     if (this.#commitMetrics !== null) this.#metrics.percentiles.readCommitprocTimeMs.add(latencyMs);
   }
