@@ -64,8 +64,14 @@ export class WritePipeline {
   admitWrite(): boolean {
     if (this.#isClosed) return false;
     if (this.#learners === null || getCounter(this.prep.lastZxid) < maxZxidCounter - 1) return true;
+    this.close();
     this.#learners.onEpochExhausted();
     return false;
+  }
+
+  /** Whether writes are being dropped. */
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /**

@@ -182,6 +182,8 @@ export class LearnerRequestHandler {
     // Do not respond if another server has taken over as leader, because this server no longer knows what is
     // committed.
     if (server.writePath.isStopped) return;
+    // The response would overtake any dropped write, and a ZooKeeper learner would relay it to the client.
+    if (server.writePath.isClosed) return;
     const zxid = this.#broadcast.lastProposedZxid;
     const newestSync = this.#pendingSyncs.at(-1);
     if (newestSync !== undefined && newestSync.zxid > zxid)

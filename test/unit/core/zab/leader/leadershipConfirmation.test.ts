@@ -93,6 +93,15 @@ describe("sync request handling on the leader", () => {
     expect(fixture.takePacketSummaries(follower)).to.deep.equal(["SYNC 0"]);
   });
 
+  it("does not answer a learner's sync while it drops that learner's writes", () => {
+    const { fixture, follower } = startLeader();
+    fixture.core.server.stop();
+    fixture.core.server.drain();
+    fixture.send(follower, PacketType.REQUEST, -1n, learnerSyncRequest);
+    respondToPing(fixture, follower);
+    expect(fixture.takePacketSummaries(follower)).to.not.include("SYNC 0");
+  });
+
   it("ignores a PING response that arrived just before the sync", () => {
     const { fixture, follower } = startLeader();
     sendSync(fixture);
