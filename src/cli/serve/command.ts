@@ -145,7 +145,7 @@ async function runUntilClosed(
   const startupPromise = startServerOrMember(
     runServer,
     withLogFormat(loadedConfig),
-    { log, ownsProcess: true, onMemoryCheck: (core) => onMemoryCheck?.(core) },
+    { log, onMemoryCheck: (core) => onMemoryCheck?.(core) },
     () => loadCommandConfig(command).then(withLogFormat),
   );
   const shutdownHandlers = installShutdownHandlers(startupPromise, log);

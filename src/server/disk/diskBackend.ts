@@ -37,8 +37,6 @@ export async function lockDataDirs(
  * Creates the storage for `dataDir` and `dataLogDir`, with the same layout as ZooKeeper. Does not read or
  * create any files yet.
  * @param onSync Called with the duration of each log sync.
- * @param canBlock Returns whether the main thread may block on a sync. An ensemble member never blocks,
- * even on a write, because the other members would take it for unresponsive.
  * @param openLogs Tracks the open log files.
  * @param fileSystem The file system that contains the directories. Defaults to the real one.
  */
@@ -46,11 +44,8 @@ export function createStorage(
   config: ServerConfig,
   listener: StorageListener,
   onSync: (elapsedMs: number) => void,
-  canBlock: () => boolean,
   openLogs?: OpenLogs,
-  fileSystem: FileSystem = createFileSystem(config.ensemble === null ? canBlock : null, (message) =>
-    listener.warn(message),
-  ),
+  fileSystem: FileSystem = createFileSystem((message) => listener.warn(message)),
 ): DiskStorage {
   const disk = config.ensemble === null ? fileSystem : recordMemberLogs(fileSystem, config.disk.dataDir);
   return new DiskStorage(

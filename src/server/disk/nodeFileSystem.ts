@@ -1,13 +1,4 @@
-import {
-  close,
-  fdatasync,
-  fdatasyncSync,
-  fstat,
-  ftruncate,
-  read,
-  stat as statWithCallback,
-  write,
-} from "node:fs";
+import { close, fdatasync, fstat, ftruncate, read, stat as statWithCallback, write } from "node:fs";
 import { lstat, mkdir, readdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
@@ -18,9 +9,9 @@ import {
   type FileHandle,
   type FileSystem,
 } from "../../core/storage/fileSystem.ts";
-import { fsyncDirectory, writeFully, type WarningHandler } from "../../node/durableWrites.ts";
+import { fsyncDirectory, type WarningHandler } from "../../node/durableWrites.ts";
 import { monotonicMs } from "../../node/realTime.ts";
-import { getErrorMessage, toError } from "../../util/errorInspection.ts";
+import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { createFileOps } from "./platformFileOps.ts";
 
@@ -156,15 +147,12 @@ const readFd = promisify(read);
 const { open, rename, unlink } = createFileOps();
 
 /** The `FileSystem` implementation backed by `node:fs`. */
-export const nodeFileSystem: FileSystem = createFileSystem(null);
+export const nodeFileSystem: FileSystem = createFileSystem();
 
 /**
  * Returns the real file system. Calls `warn` if a directory cannot be synced or an open has to be retried.
- *
- * @param canBlock Returns whether a fast log sync may run on the main thread. If null, writes do not run
- * there either, so a stalled disk never blocks the event loop.
  */
-export function createFileSystem(canBlock: (() => boolean) | null, warn?: WarningHandler): FileSystem {
+export function createFileSystem(warn?: WarningHandler): FileSystem {
   return {
     open: async (path, mode) => {
       const isLog = parseLogName(basename(path)) !== null;
@@ -177,7 +165,7 @@ export function createFileSystem(canBlock: (() => boolean) | null, warn?: Warnin
       if (isLog && mode === "r" && (await stat(path).catch(() => null))?.isDirectory() === true)
         throw createMissingTargetError(path);
       try {
-        return new NodeFileHandle(await open(path, mode, onRetry), isLog ? canBlock : null);
+        return new NodeFileHandle(await open(path, mode, onRetry));
       } catch (error) {
         throw await explainOpenError(path, error);
       }
@@ -238,37 +226,23 @@ async function checkIsDirectory(path: string, mkdirError: unknown): Promise<void
   if (stats?.isDirectory() !== true) throw mkdirError;
 }
 
-/**
- * Log writes up to this size run on the main thread instead of the thread pool. Such a write only reaches the
- * page cache, and lets the sync start without waiting an event-loop iteration, which is slow on a busy
- * server. A 64 KiB limit reduced the throughput of multi requests by 10%. After a slow sync, writes use the
- * thread pool, because a busy disk can block even a buffered write.
- */
-const maxBlockingWriteBytes = 512 * 1024;
-const maxFastSyncMs = 5;
+/** A disk whose last sync took longer than this is slow enough for syncs to overlap. */
+const maxFastSyncMs = 1;
 
-/**
- * If the last sync took at most this long, the next sync may run on the main thread. This saves two context
- * switches, which account for a sixth of a single client's write latency.
- */
-const maxBlockingSyncMs = 1;
-
+/** All I/O runs on the thread pool, so that a stalled disk never blocks pings, reconnects or monitoring. */
 class NodeFileHandle implements FileHandle {
   #fd: number;
-  readonly #canBlock: (() => boolean) | null;
   #syncStartedMs = 0;
   /** Duration of the last sync. */
   #lastSyncMs = Infinity;
   #syncCallback: (error: Error | null) => void = () => undefined;
-  #isInSyncCallback = false;
   #writeBuffer: Uint8Array = new Uint8Array(0);
   #bytesWritten = 0;
   #writePosition = 0;
   #writeCallback: (error: Error | null) => void = () => undefined;
 
-  constructor(fd: number, canBlock: (() => boolean) | null) {
+  constructor(fd: number) {
     this.#fd = fd;
-    this.#canBlock = canBlock;
   }
 
   async read(target: Uint8Array, length: number, position: number): Promise<number> {
@@ -287,29 +261,13 @@ class NodeFileHandle implements FileHandle {
     return totalBytesRead;
   }
 
-  /** Writes bytes; the previous write must be complete. `callback` may be called before this returns. */
+  /** Writes bytes; the previous write must be complete. */
   write(bytes: Uint8Array, position: number, callback: (error: Error | null) => void): void {
-    if (
-      this.#canBlock !== null &&
-      bytes.length <= maxBlockingWriteBytes &&
-      this.#lastSyncMs <= maxFastSyncMs
-    ) {
-      return this.#writeBlocking(bytes, position, callback);
-    }
     this.#writeBuffer = bytes;
     this.#bytesWritten = 0;
     this.#writePosition = position;
     this.#writeCallback = callback;
     write(this.#fd, bytes, 0, bytes.length, position, this.#onWritten);
-  }
-
-  #writeBlocking(bytes: Uint8Array, position: number, callback: (error: Error | null) => void): void {
-    try {
-      writeFully(this.#fd, bytes, position);
-    } catch (error) {
-      return callback(toError(error));
-    }
-    callback(null);
   }
 
   /** Continues after a partial write. On a nearly full disk, writing the remainder surfaces the error. */
@@ -328,40 +286,19 @@ class NodeFileHandle implements FileHandle {
     );
   };
 
-  /**
-   * Syncs the file. `callback` may run synchronously, unless this method is called from the callback of a
-   * previous sync.
-   */
   datasync(callback: (error: Error | null) => void): void {
     this.#syncCallback = callback;
     this.#syncStartedMs = monotonicMs();
-    const shouldBlock =
-      this.#canBlock?.() === true && !this.#isInSyncCallback && this.#lastSyncMs <= maxBlockingSyncMs;
-    if (shouldBlock) this.#onSynced(this.#syncBlocking());
-    else fdatasync(this.#fd, this.#onSynced);
+    fdatasync(this.#fd, this.#onSynced);
   }
 
   get isSlow(): boolean {
-    return this.#lastSyncMs > maxBlockingSyncMs && this.#lastSyncMs !== Infinity;
-  }
-
-  #syncBlocking(): Error | null {
-    try {
-      fdatasyncSync(this.#fd);
-      return null;
-    } catch (error) {
-      return toError(error);
-    }
+    return this.#lastSyncMs > maxFastSyncMs && this.#lastSyncMs !== Infinity;
   }
 
   readonly #onSynced = (error: Error | null): void => {
     this.#lastSyncMs = monotonicMs() - this.#syncStartedMs;
-    this.#isInSyncCallback = true;
-    try {
-      this.#syncCallback(error);
-    } finally {
-      this.#isInSyncCallback = false;
-    }
+    this.#syncCallback(error);
   };
 
   async truncate(length: number): Promise<void> {

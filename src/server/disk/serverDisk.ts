@@ -100,7 +100,6 @@ export class ServerDisk implements StorageListener {
                   -minSlowSyncs,
                 );
             },
-            () => flusher.canBlockOnSync(),
             this.#openLogs,
           );
     this.#autopurge = diskBackend && new diskBackend.Autopurge(config.disk, this.storage, log);

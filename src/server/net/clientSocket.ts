@@ -273,7 +273,7 @@ export class ClientSocket implements FrameListener {
     } catch (error) {
       return this.#deps.onCrash(error);
     }
-    this.#deps.flusher.onInputProcessed(!this.#isYielding);
+    this.#deps.flusher.onInputProcessed();
   }
 
   /**

@@ -41,25 +41,13 @@ export class FlushScheduler {
   /** The console's flush listener. Null unless the console is enabled. */
   listener: FlushListener | null = null;
   readonly #stateMachines: CoreHolder;
-  readonly #isStandalone: boolean;
   #deps: FlushDeps | null = null;
   #immediate: NodeJS.Immediate | null = null;
-  /**
-   * Number of input chunks since the last log sync. A chunk with deferred requests counts twice, so that
-   * `canBlockOnSync` does not mistake it for a single waiting client.
-   */
-  #inputChunkCount = 0;
-  #isFlushing = false;
   #hasAcceptedInIteration = false;
   #acceptsSinceFlush = 0;
 
-  /**
-   * @param isStandalone True for a standalone server that does not share its process with an application or
-   * other servers.
-   */
-  constructor(stateMachines: CoreHolder, isStandalone: boolean) {
+  constructor(stateMachines: CoreHolder) {
     this.#stateMachines = stateMachines;
-    this.#isStandalone = isStandalone;
   }
 
   /** Called once, before the first flush. */
@@ -90,12 +78,10 @@ export class FlushScheduler {
   };
 
   /**
-   * Called after a chunk of client requests has been handled. `isComplete` is true if no request was deferred
-   * to a later iteration. Flushes the log early if due, so that a long event-loop iteration does not delay
-   * the local sync or the proposals to learners.
+   * Called after a chunk of client requests has been handled. Flushes the log early if due, so that a long
+   * event-loop iteration does not delay the local sync or the proposals to learners.
    */
-  onInputProcessed(isComplete: boolean): void {
-    this.#inputChunkCount += isComplete ? 1 : 2;
+  onInputProcessed(): void {
     this.request();
     const deps = this.#deps;
     if (deps === null) return;
@@ -118,27 +104,12 @@ export class FlushScheduler {
       this.member?.flush();
       deps.memoryGuard.recordActivity();
     }
-    this.#isFlushing = true;
     deps.storage.flush();
-    this.#isFlushing = false;
     deps.clients.flushOutput();
     this.readLatencyRecorder?.onRepliesSent();
     this.listener?.onRepliesSent();
     this.member?.flush();
     deps.tickTimer.update();
-  }
-
-  /**
-   * Returns whether the main thread may block on the log sync. Blocking is faster, and harmless when a single
-   * client is sending requests and waiting for the replies. A standalone ZooKeeper server also makes reads
-   * and pings wait for the disk (SyncRequestProcessor). An ensemble member never blocks, because it must
-   * respond to pings from other servers. Only the end-of-iteration flush may block, because earlier syncs run
-   * in parallel with request processing.
-   */
-  canBlockOnSync(): boolean {
-    const isSingleClient = this.#isFlushing && this.#inputChunkCount <= 1;
-    this.#inputChunkCount = 0;
-    return isSingleClient && this.#isStandalone;
   }
 
   /** Disables all further flushes. */

@@ -256,8 +256,8 @@ export class ClusterMember {
       disk: {
         ...durableDisk,
         fileSystem: disk,
-        createStorage: (config, events, onSync, canBlock, logs) =>
-          durableDisk.createStorage(config, events, onSync, canBlock, logs, disk),
+        createStorage: (config, events, onSync, logs) =>
+          durableDisk.createStorage(config, events, onSync, logs, disk),
         getFreeBytes: () => Promise.resolve(Infinity),
         lockDataDirs: () => Promise.resolve({ release: () => undefined }),
       },

@@ -46,13 +46,12 @@ export async function runServer(config: ServerConfig, deps: ServerDeps): Promise
   });
   const disk: typeof durable = {
     ...durable,
-    createStorage(diskConfig, events, onSync, canBlock, logs) {
-      const fileSystem = createFileSystem(null, (message) => events.warn(message));
+    createStorage(diskConfig, events, onSync, logs) {
+      const fileSystem = createFileSystem((message) => events.warn(message));
       return durable.createStorage(
         diskConfig,
         events,
         onSync,
-        canBlock,
         logs,
         withSlowSync(fileSystem, () => faults.hasSlowDisk),
       );

@@ -10,7 +10,7 @@ import { datasync, type FileSystem } from "../../../../src/core/storage/fileSyst
 import { startServer } from "../../../../src/index.ts";
 import { replaceFile } from "../../../../src/server/config/dynamicConfigFile.ts";
 import { createTimedFileSystem, OpenLogs } from "../../../../src/server/disk/fsyncTiming.ts";
-import { createFileSystem, nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
+import { nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
 import { getGoldenDiskPath } from "../../../harness/goldenDisk.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 import { RawClient } from "../../../harness/rawClient.ts";
@@ -45,7 +45,6 @@ describe("durability on the real file system", function () {
     const file = await createTimedFileSystem(fileSystem, () => undefined).open(join(dir, name), "wx");
     try {
       await fileSystem.syncDirectory(dir);
-      // After a fast sync, the next write and sync may run on the main thread.
       for (let position = 0; position < 10; position++) {
         await promisify(file.write.bind(file))(Uint8Array.of(1), position);
         expect(tracker.unsyncedPaths).to.deep.equal([name]);
@@ -80,12 +79,7 @@ describe("durability on the real file system", function () {
   const operations: Readonly<Record<string, () => Promise<unknown>>> = {
     "creating nested directories": () => nodeFileSystem.makeDirectory(join(dir, "a", "b", "c")),
     "writing a snapshot": () => writeFile(nodeFileSystem, "snapshot.1"),
-    "writing a log on the thread pool": () => writeFile(nodeFileSystem, "log.1"),
-    "writing a log on the main thread": () =>
-      writeFile(
-        createFileSystem(() => true),
-        "log.1",
-      ),
+    "writing a log": () => writeFile(nodeFileSystem, "log.1"),
     "replacing a configuration file": async () => replaceFile(existingPath, Buffer.from("new")),
     "taking a backup": () => backUp(false),
     "taking a compressed backup": () => backUp(true),

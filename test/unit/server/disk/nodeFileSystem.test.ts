@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { datasync, type FileHandle } from "../../../../src/core/storage/fileSystem.ts";
-import { createFileSystem, nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
+import { nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 
 function write(file: FileHandle, text: string, position: number): Promise<void> {
@@ -46,72 +46,11 @@ describe("nodeFileSystem", () => {
     await reader.close();
   });
 
-  it("writes small buffers synchronously after a fast fsync", async () => {
-    const path = join(dir, "log.1");
-    const file = await createFileSystem(() => false).open(path, "w");
-    const text = "x".repeat(100);
-    await write(file, text, 0);
-    let wasSynchronous = false;
-    // Retry because fsync can be slow on a busy machine.
-    for (let attempt = 0; attempt < 200 && !wasSynchronous; attempt++) {
-      await datasync(file);
-      let hasReturned = false;
-      await new Promise<void>((resolve) => {
-        file.write(Buffer.from(text), 100, () => {
-          wasSynchronous = !hasReturned;
-          resolve();
-        });
-        hasReturned = true;
-      });
-    }
-    expect(wasSynchronous).to.equal(true);
-    expect(readFileSync(path, "utf8")).to.equal(text + text);
+  it("reports EBADF for a write or a sync after the file is closed", async () => {
+    const file = await nodeFileSystem.open(join(dir, "log.1"), "w");
     await file.close();
-    const error: unknown = await write(file, text, 0).catch((reason: unknown) => reason);
-    expect(error).to.have.property("code", "EBADF");
-  });
-
-  /** Calls datasync() repeatedly and returns whether any call completed synchronously. */
-  async function hasSynchronousFsync(file: FileHandle): Promise<boolean> {
-    // An fsync runs synchronously only if the previous fsync was fast. Retry because the machine may be busy.
-    for (let attempt = 0; attempt < 200; attempt++) {
-      let hasReturned = false;
-      const wasSynchronous = await new Promise<boolean>((resolve, reject) => {
-        file.datasync((error) => (error === null ? resolve(!hasReturned) : reject(error)));
-        hasReturned = true;
-      });
-      if (wasSynchronous) return true;
-    }
-    return false;
-  }
-
-  it("fsyncs a transaction log synchronously if blocking is allowed and the disk is fast", async () => {
-    let canBlock = true;
-    const fileSystem = createFileSystem(
-      () => canBlock,
-      () => undefined,
-    );
-    const logFile = await fileSystem.open(join(dir, "log.1"), "w");
-    expect(await hasSynchronousFsync(logFile)).to.equal(true);
-    // A datasync() call from within a datasync() callback must be asynchronous to avoid unbounded recursion.
-    const nestedTiming = await new Promise<string>((resolve) => {
-      let hasOuterCallbackReturned = false;
-      logFile.datasync(() => {
-        logFile.datasync(() => resolve(hasOuterCallbackReturned ? "later" : "synchronous"));
-        hasOuterCallbackReturned = true;
-      });
-    });
-    expect(nestedTiming).to.equal("later");
-    canBlock = false;
-    expect(await hasSynchronousFsync(logFile)).to.equal(false);
-    canBlock = true;
-    expect(await hasSynchronousFsync(logFile)).to.equal(true);
-    await logFile.close();
-    const error: unknown = await datasync(logFile).catch((reason: unknown) => reason);
-    expect(error).to.have.property("code", "EBADF");
-    const snapshotFile = await fileSystem.open(join(dir, "snapshot.1"), "w");
-    expect(await hasSynchronousFsync(snapshotFile), "a snapshot").to.equal(false);
-    await snapshotFile.close();
+    for (const call of [() => write(file, "x", 0), () => datasync(file)])
+      expect(await call().catch((reason: unknown) => reason)).to.have.property("code", "EBADF");
   });
 
   it("reports EBADF for a write to a read-only file", async function () {

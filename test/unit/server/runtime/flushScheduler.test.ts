@@ -9,7 +9,7 @@ describe("FlushScheduler", () => {
   beforeEach(() => {
     const noop = () => undefined;
     flushCount = 0;
-    scheduler = new FlushScheduler({ core: null }, false);
+    scheduler = new FlushScheduler({ core: null });
     scheduler.setDeps({
       storage: { flush: noop, flushIfDue: () => false, hasBufferedTxns: false },
       clients: { flushOutput: () => void flushCount++ },
