@@ -39,6 +39,14 @@ export function prefetchAddresses(hosts: Iterable<string>): void {
   for (const host of hosts) if (isIP(host) === 0) resolveMember(host).catch(() => undefined);
 }
 
+/** Resolves a host name without falling back to its last known addresses. Never rejects. */
+export async function resolveCurrentAddresses(host: string): Promise<readonly string[]> {
+  if (isIP(host) !== 0) return [];
+  return resolveMember(host)
+    .then(({ value, currentLookup }) => currentLookup ?? value)
+    .catch(() => []);
+}
+
 /**
  * Returns the configured and registered host names that resolve to `address`. Uses forward lookups only, so
  * reverse DNS is not required.

@@ -8,7 +8,7 @@ import type { DataDirConfig } from "../kerberos/krb5ConfAndReplayCache.ts";
 import { describeConnectError, formatJavaAddress } from "../net/addresses.ts";
 import type { PortServer } from "../net/portListener.ts";
 import type { TlsLog } from "../tls/types.ts";
-import { AddressWatcher, prefetchAddresses } from "./hostResolver.ts";
+import { AddressWatcher, prefetchAddresses, resolveCurrentAddresses } from "./hostResolver.ts";
 import type { PeerAuthenticator } from "./quorumDigestMd5.ts";
 import type { KnownHostsProvider, QuorumTls } from "./quorumTls.ts";
 import { destroySocket, type HandshakeListener } from "./unidentifiedConnections.ts";
@@ -28,8 +28,8 @@ export class PeerTransport {
   readonly #keepAlive: boolean;
   /** The host name that each socket was dialed with. */
   readonly #dialedHosts = new WeakMap<Socket, string>();
-  /** The remote address of each open connection that has passed authentication. */
-  readonly #addressBySocket = new Map<Socket, string | null>();
+  /** The addresses of the member at the other end of each open connection that has passed authentication. */
+  readonly #addressesBySocket = new Map<Socket, Set<string | null>>();
   readonly #getKnownHosts: KnownHostsProvider;
 
   /** @param keepAlive Whether to enable TCP keepalive (tcpKeepAlive). */
@@ -105,7 +105,7 @@ export class PeerTransport {
       startAttempt();
     };
     const addressWatcher = new AddressWatcher(target.host, restartAttempt, (address) =>
-      [...this.#addressBySocket.values()].includes(formatJavaAddress(address)),
+      [...this.#addressesBySocket.values()].some((addresses) => addresses.has(formatJavaAddress(address))),
     );
     startAttempt();
     return () => cancel();
@@ -162,13 +162,24 @@ export class PeerTransport {
   /** Passes the socket to the listener and resumes it. Read-ahead bytes have already been unshifted. */
   #handOff(socket: Socket, listener: HandshakeListener): void {
     if (!socket.destroyed) {
-      this.#addressBySocket.set(socket, formatJavaAddress(socket.remoteAddress));
-      socket.once("close", () => this.#addressBySocket.delete(socket));
+      this.#addressesBySocket.set(socket, new Set([formatJavaAddress(socket.remoteAddress)]));
+      socket.once("close", () => this.#addressesBySocket.delete(socket));
     }
     // The member may be new or have a new address, and this server may not dial it until the leader fails.
     prefetchAddresses(this.#getKnownHosts());
     listener.onReady(socket);
     socket.resume();
+  }
+
+  /**
+   * Records the addresses that a connected member's names have now, which can be dialed without DNS while
+   * `socket` is open. They differ from its source address behind NAT or a Kubernetes Service.
+   */
+  onMemberIdentified(socket: Socket, targets: readonly DialTarget[]): void {
+    for (const { host } of targets)
+      void resolveCurrentAddresses(host).then((addresses) => {
+        for (const address of addresses) this.#addressesBySocket.get(socket)?.add(formatJavaAddress(address));
+      });
   }
 
   close(): void {
