@@ -48,6 +48,8 @@ export interface LearnerConnectivity {
   readonly isEstablished: boolean;
   readonly durationMs: number;
   readonly masterSid: bigint;
+  /** True until the leader or observer master has accepted this member's connection. */
+  readonly isDialing?: boolean;
   /** Time since data was last received from the leader or observer master. */
   readonly masterIdleMs: number;
   /** How long the oldest proposal has been waiting to commit, or 0 if there is none. */
@@ -272,6 +274,10 @@ function checkLearnerConnectivity(
   const { state, isEstablished, durationMs, masterSid, masterIdleMs, uncommittedMs } = connectivity;
   // An observer may be attached to a follower rather than to the leader.
   const masterLabel = `the ${state === "following" ? "leader" : "master"} (server ${masterSid})`;
+  if (connectivity.isDialing === true) {
+    const detail = `not serving for ${formatSeconds(durationMs)}; no connection to ${masterLabel}`;
+    return [{ code: "no_leader", text: `${noLeaderPrefix}${detail}`, possibleDataLoss: false }];
+  }
   if (!isEstablished)
     return [
       { code: "synchronising", text: `synchronizing with ${masterLabel} for ${formatSeconds(durationMs)}` },

@@ -98,6 +98,13 @@ describe("the health check", () => {
     ).to.deep.equal(["synchronising: synchronizing with the leader (server 3) for 3 s"]);
   });
 
+  it("reports no leader while the member cannot connect to the winner of the election", () => {
+    const connectivity = { ...followerConnectivity, isEstablished: false, isDialing: true, durationMs: 3000 };
+    expect(formatReasons({ connectivity })).to.deep.equal([
+      "no_leader: no leader: not serving for 3 s; no connection to the leader (server 3)",
+    ]);
+  });
+
   it("reports no_quorum if the leader has had no quorum for two ticks", () => {
     expect(
       formatReasons({ connectivity: { ...leaderConnectivity, quorumIdleMs: 2 * tickTimeMs } }),
