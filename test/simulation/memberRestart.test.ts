@@ -64,6 +64,37 @@ function discardLogs(disk: SimulatedDisk) {
   return disk.makeDirectory(dirs.logs);
 }
 
+describe("a simulated ensemble", () => {
+  it("elects a leader after the override on two of three members that have lost their logs", async () => {
+    const { ensemble } = await setUp();
+    for (const process of ensemble.processes.values()) process.kill(false);
+    for (const [sid, process] of [...ensemble.processes].toReversed()) {
+      process.disk.onOperation = null;
+      const disk = process.disk.crash(new SeededRandom(1), true);
+      await discardLogs(disk);
+      if (sid !== 3n) await (await disk.open("/data/initialize", "w")).close();
+      ensemble.start(sid, disk);
+      await advance(ensemble, 2000);
+    }
+    await advance(ensemble, 10_000);
+    expect(ensemble.leader?.sid).to.equal(3n);
+  });
+
+  it("elects a leader while the I/O of a routine snapshot hangs", async () => {
+    const { ensemble, leader, getMember, write } = await setUp();
+    let hasStalled = false;
+    getMember().disk.onOperation = ({ path }) => {
+      const isSnapshot = path.includes("/snapshot.");
+      hasStalled ||= isSnapshot;
+      return ensemble.time.sleep(isSnapshot ? 60_000 : 1);
+    };
+    while (!hasStalled) await write();
+    leader.kill(false);
+    await advance(ensemble, 1000);
+    expect(getMember().core?.role.kind).to.be.oneOf(["leader", "learner"]);
+  });
+});
+
 describe("a simulated member that restarts", () => {
   it("keeps its writes if its log directory is discarded after a graceful stop", async () => {
     const { restartAlone, rejoin, zxid } = await setUp();

@@ -41,7 +41,7 @@ const unpacedLogBytes = 64 * 1024 * 1024;
 const maxShortSnapshotBytes = 1024 * 1024;
 
 /**
- * - `background`: throttled, and canceled by `drain` or a shutdown.
+ * - `background`: throttled, and canceled by `drain`, `drainLog` or a shutdown.
  * - `awaited`: runs at full speed, and is canceled by a shutdown.
  * - `required`: runs at full speed, and is never canceled.
  */
@@ -242,6 +242,12 @@ export class DiskStorage implements ServerStorage {
 
   async drain(): Promise<void> {
     while (this.#pendingSnapshot !== null) await this.#waitForSnapshots();
+    await this.drainLog();
+  }
+
+  /** Like `drain`, but does not wait for the snapshot, whose current write or sync can take long. */
+  async drainLog(): Promise<void> {
+    void this.#waitForSnapshots();
     await this.#logWriter.close();
     const { lastZxid } = this.#logWriter;
     this.#logWriter = this.#createLogWriter();
@@ -270,12 +276,13 @@ export class DiskStorage implements ServerStorage {
    * last snapshot or a later log. False if the log continues after that zxid.
    */
   async hasDeletedFiles(appliedZxid: bigint): Promise<boolean> {
-    if (appliedZxid < this.#logWriter.lastZxid || this.#snapshotZxid === null) return false;
+    // A snapshot can complete during the listing.
+    const snapshotZxid = this.#snapshotZxid;
+    if (appliedZxid < this.#logWriter.lastZxid || snapshotZxid === null) return false;
     const { fileSystem } = this.#deps;
     const { dirs } = this.#options;
     const snapshotEntries = await listExistingDir(fileSystem, dirs.snapshots);
-    if (!snapshotEntries.some(({ name }) => parseSnapshotName(name)?.zxid === this.#snapshotZxid))
-      return true;
+    if (!snapshotEntries.some(({ name }) => parseSnapshotName(name)?.zxid === snapshotZxid)) return true;
     if (!this.needsLogs) return false;
     const logNames = new Set((await listExistingDir(fileSystem, dirs.logs)).map(({ name }) => name));
     return this.#getNeededLogs().some(({ name }) => !logNames.has(name));

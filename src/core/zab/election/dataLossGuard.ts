@@ -1,6 +1,12 @@
-import { PeerState, type Notification } from "../../../../protocol/records/election.ts";
-import { getVoters, type ElectionConfigs, type ElectionState } from "./types.ts";
+import { notificationVersion, PeerState, type Notification } from "../../../../protocol/records/election.ts";
+import { getVoters, isQuorum, type ElectionConfigs, type ElectionState } from "./types.ts";
 import { noVote, type Candidate, type VoteTracker } from "./votes.ts";
+
+/**
+ * The notification version of a server whose operator has accepted the loss of writes. Apache ZooKeeper and
+ * earlier Zabra releases read every version above 1 alike.
+ */
+export const overrideVersion = 0x4_0000 | notificationVersion;
 
 /** What a vote shows about the ensemble's past, from the weakest evidence to the strongest. */
 const Evidence = { none: 0, standaloneData: 1, unverifiedData: 2, leader: 3 } as const;
@@ -11,6 +17,7 @@ const Evidence = { none: 0, standaloneData: 1, unverifiedData: 2, leader: 3 } as
  * this round. The best candidate then has every acknowledged write.
  *
  * An empty server may also be new, so it votes on the ensemble's first start, and if all voters take part.
+ * Any such server accepts its election by a quorum of voters that have the override.
  * See docs/design/ensemble.md#members-that-may-be-missing-writes.
  *
  * DIFFERS: an empty ZooKeeper server votes unless db.autocreate is false.
@@ -20,12 +27,15 @@ export class DataLossGuard {
   #evidence: number = Evidence.none;
   /** The round of each voter's first notification, or null if the voter was not LOOKING. */
   readonly #firstRoundBySid = new Map<bigint, bigint | null>();
+  /** The notification version that each voter has used last. */
+  readonly #versionBySid = new Map<bigint, number>();
 
   /** Records what a voter's notification reveals about the ensemble. */
   observe(sid: bigint, notification: Notification): void {
     const { zxid, peerEpoch, electionEpoch, state } = notification;
     if (!this.#firstRoundBySid.has(sid))
       this.#firstRoundBySid.set(sid, state === PeerState.LOOKING ? electionEpoch : null);
+    this.#versionBySid.set(sid, notification.version);
     this.#evidence = Math.max(this.#evidence, getEvidence(zxid, peerEpoch));
   }
 
@@ -71,8 +81,19 @@ export class DataLossGuard {
     const couldLoseWrites =
       committed.containsQuorum(unaccountedSids) ||
       (hasProposedConfig && lastSeen.containsQuorum(unaccountedSids));
-    if (!couldLoseWrites) return [];
+    if (!couldLoseWrites || this.#isElectedByOverride(state, configs, roundVotes)) return [];
     return canBeNew || absentSids.length > 0 ? absentSids : [state.sid];
+  }
+
+  /** Returns whether a quorum of voters with the override prefers this server's data to their own. */
+  #isElectedByOverride(state: ElectionState, configs: ElectionConfigs, roundVotes: VoteTracker): boolean {
+    const supporterSids = [...getVoters(configs)].filter((sid) => {
+      const vote = roundVotes.get(sid);
+      if (this.#versionBySid.get(sid) !== overrideVersion || vote?.leader !== state.sid) return false;
+      const isForThisData = vote.zxid === state.lastLoggedZxid && vote.peerEpoch === state.currentEpoch;
+      return isForThisData && !this.canBeOldVote(sid, vote.electionEpoch);
+    });
+    return isQuorum(new Set(supporterSids), configs);
   }
 
   #isFirstStart(lastLoggedZxid: bigint): boolean {

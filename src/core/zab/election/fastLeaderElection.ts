@@ -1,6 +1,6 @@
 import { notificationVersion, PeerState, type Notification } from "../../../../protocol/records/election.ts";
 import { assert } from "../../../util/assert.ts";
-import { DataLossGuard } from "./dataLossGuard.ts";
+import { DataLossGuard, overrideVersion } from "./dataLossGuard.ts";
 import {
   canLead,
   DeferredCandidacy,
@@ -447,7 +447,8 @@ export class FastLeaderElection {
     // recipient's own ID with the lowest possible zxid, so that the vote cannot affect any proposal.
     const leader = candidate === noCandidate ? sid : candidate.leader;
     const vote = { state: this.#state, leader, zxid, electionEpoch, peerEpoch };
-    const notification = { ...vote, version, config };
+    const isOverride = version === notificationVersion && this.#electionState.hasOverride === true;
+    const notification = { ...vote, version: isOverride ? overrideVersion : version, config };
     if (sid === this.#electionState.sid) this.#selfNotifications.push(notification);
     else this.#listener.send(sid, notification);
   }

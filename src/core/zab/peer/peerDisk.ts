@@ -262,11 +262,13 @@ export class PeerDisk {
     });
   }
 
+  /**
+   * Calls `done` when the log and the earlier operations are on disk. A routine snapshot may still be
+   * running. The operations that truncate or replace the data wait for it.
+   */
   whenIdle(done: () => void): void {
     this.#enqueue(async () => {
-      // Finish or cancel any snapshot in progress, because it may include transactions that the next leader
-      // will truncate.
-      await this.#storage.drain();
+      await this.#storage.drainLog();
       this.#listener.handleInput(done);
     });
   }

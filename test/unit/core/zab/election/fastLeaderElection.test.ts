@@ -4,6 +4,7 @@ import {
   PeerState,
   type Notification,
 } from "../../../../../protocol/records/election.ts";
+import { overrideVersion } from "../../../../../src/core/zab/election/dataLossGuard.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
 import type {
   DataLossReason,
@@ -749,6 +750,20 @@ describe("FastLeaderElection on a server with no data", () => {
     peer.receive(3n, { zxid: 9n, electionEpoch: peer.election.logicalClock });
     expect(waitForDecisions(peer)).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
   });
+
+  for (const [title, versions, electionEpoch, decisions] of [
+    ["leads if both have the override", [overrideVersion, overrideVersion], 2n, [[PeerState.LEADING, 2n]]],
+    ["abstains if one lacks the override", [overrideVersion, notificationVersion], 2n, []],
+    ["abstains if their votes may be old", [overrideVersion, overrideVersion], 1n, []],
+  ] as const)
+    it(`is elected by two voters after losing its logs, and ${title}`, () => {
+      const peer = createEmptyPeer({ dataLoss: "lostLogs", zxid: 9n });
+      const vote = { leader: 2n, zxid: 9n, peerEpoch: 0n };
+      for (const round of [1n, electionEpoch])
+        for (const [i, sid] of [1n, 3n].entries())
+          peer.receive(sid, { ...vote, version: versions[i], electionEpoch: round });
+      expect(waitForDecisions(peer)).to.deep.equal(decisions);
+    });
 
   it("does not trust a repeated vote that reports no database", () => {
     const peer = createEmptyPeer();
