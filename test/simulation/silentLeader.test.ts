@@ -106,6 +106,26 @@ describe("silent leader detection", () => {
       expect(haveKeptRoles()).to.equal(true);
     });
 
+  it("keeps a paused leader if slow disks would make the election longer than the pause", async () => {
+    const { ensemble, leader, followers, haveKeptRoles } = await setUp();
+    for (const { disk } of followers)
+      disk.onOperation = ({ name }) => ensemble.time.sleep(/sync/i.test(name) ? 500 : 1);
+    leader.pausedUntilMs = ensemble.time.nowMs + 4000;
+    await ensemble.advance(6000);
+    expect(haveKeptRoles()).to.equal(true);
+  });
+
+  it("replaces a silent leader although the first sync was slow", async () => {
+    const { ensemble, leader, followers, findSuccessor } = await setUp();
+    const slowUntilMs = ensemble.time.nowMs + 1200;
+    for (const { disk } of followers)
+      disk.onOperation = ({ name }) =>
+        ensemble.time.sleep(/sync/i.test(name) && ensemble.time.nowMs < slowUntilMs ? 400 : 1);
+    ensemble.isolate(leader.sid);
+    await ensemble.advance(3000);
+    expect(findSuccessor()).to.not.equal(null);
+  });
+
   it("keeps following a briefly paused leader if the disk is full", async () => {
     const { ensemble, leader, followers, haveKeptRoles } = await setUp();
     for (const { disk } of followers) disk.faultInjector = () => new Error("ENOSPC");

@@ -22,6 +22,9 @@ export function isPreVote({ version }: Notification): boolean {
 /** Pre-votes start at half of the timeout and repeat every quarter, so the third marks its end. */
 const preVotesUntilTimeout = 3;
 
+/** An election takes about six consecutive syncs. On a slower disk, it would outlast most pauses. */
+const maxProbeMs = 250;
+
 /** When the first and the last of a voter's uninterrupted pre-votes arrived. */
 interface PreVoteSeries {
   readonly firstMs: number;
@@ -53,7 +56,7 @@ export class SilentLeaderDetector {
   #formerEpochEndMs = -Infinity;
   /** The members that have closed their election connections since that leader was left. */
   readonly #stoppedSids = new Set<bigint>();
-  /** While the disk has not responded, this server does not agree to an election. */
+  /** Until the disk has responded quickly, this server does not agree to an election. */
   #isProbingDisk = false;
 
   constructor(deps: SilentLeaderDetectorDeps) {
@@ -80,7 +83,7 @@ export class SilentLeaderDetector {
     };
     if (!this.#isProbingDisk) {
       this.#sendToVoters(PreVoteVersion.request);
-      if (this.#silence.preVoteCount === 1 && this.#deps.config.isParticipant) this.#probeDisk();
+      if (this.#silence.preVoteCount === 1 && this.#deps.config.isParticipant) this.#probeDisk(learner);
     }
     this.#leaveIfQuorumAgrees(learner);
   }
@@ -144,12 +147,19 @@ export class SilentLeaderDetector {
   }
 
   /**
-   * An idle server does not notice that its disk hangs, and could win an election whose epoch it cannot
-   * store. This server's next election also waits for the probe, because it requires an idle disk.
+   * An idle server does not notice that its disk is slow or hangs, and could win an election whose epoch it
+   * cannot store in time. A slow probe is repeated for as long as the leader is silent. This server's next
+   * election also waits for the probe, because it requires an idle disk.
    */
-  #probeDisk(): void {
+  #probeDisk(learner: Learner): void {
+    const { io, clock, learnerManager } = this.#deps;
+    const startMs = clock.monotonicMs;
     this.#isProbingDisk = true;
-    this.#deps.io.disk.probe(() => (this.#isProbingDisk = false));
+    io.disk.probe(() => {
+      this.#isProbingDisk = false;
+      const isStillSilent = learner === learnerManager.learner && this.#getPreVoteCount(learner) > 0;
+      if (isStillSilent && clock.monotonicMs - startMs > maxProbeMs) this.#probeDisk(learner);
+    });
   }
 
   /** Returns the longer of this server's timeout and the leader's, or Infinity if either has none. */
