@@ -91,20 +91,6 @@ describe("an ensemble addressed by host name", function () {
       await expectReplication(followers[0], followers[1], "/afterFailover");
     });
 
-  it("replaces its leader while DNS is down if the members connect from other addresses", async () => {
-    const hosts = [1, 2, 3].map((sid) => `zk${sid}.translated.test`);
-    // Connections to these addresses come from 127.0.0.1.
-    for (const [i, host] of hosts.entries()) addressByHost.set(host, `127.0.0.1${i}`);
-    ensemble = await TestEnsemble.create(3, [], {}, (sid) => hosts[sid - 1]);
-    await ensemble.start(ensemble.members.slice(1));
-    await ensemble.start(ensemble.members.slice(0, 1));
-    const [leader, followers] = [await ensemble.getLeader(), await ensemble.getFollowers()];
-    await expectReplication(followers[0], followers[1], "/beforeFailover");
-    for (const host of hosts) failureByHost.set(host, "EAI_AGAIN");
-    await Promise.all([...followers.map(waitForServing), leader.stop()]);
-    await expectReplication(followers[0], followers[1], "/afterFailover");
-  });
-
   it("elects a leader while the first lookup of a missing member's name hangs", async () => {
     const { hosts, start } = await createTlsEnsemble();
     failureByHost.set(hosts[2], "no response");

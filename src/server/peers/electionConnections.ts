@@ -278,7 +278,7 @@ export class ElectionConnections {
         this.#listener.report("warn", `malformed notification from server ${senderSid}: ${reason}`),
       onDrain: (targetSid) => this.#flush(targetSid),
     };
-    this.#options.transport.onMemberIdentified(socket, this.#options.getAddresses(sid) ?? []);
+    this.#options.transport.trackAddresses(socket, this.#options.getAddresses(sid) ?? []);
     this.#unsentVotes.onConnected(sid);
     const connection = new ElectionSocket(sid, socket, socketListener);
     this.#connections.set(sid, connection);

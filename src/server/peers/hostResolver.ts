@@ -41,7 +41,7 @@ export function prefetchAddresses(hosts: Iterable<string>): void {
 
 /** Resolves a host name without falling back to its last known addresses. Never rejects. */
 export async function resolveCurrentAddresses(host: string): Promise<readonly string[]> {
-  if (isIP(host) !== 0) return [];
+  if (isIP(host) !== 0) return [host];
   return resolveMember(host)
     .then(({ value, currentLookup }) => currentLookup ?? value)
     .catch(() => []);

@@ -1,5 +1,5 @@
 import { connect, createServer, type LookupFunction, type Socket } from "node:net";
-import { clearTimeout, setTimeout } from "../../node/realTime.ts";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { QuorumSaslConfig } from "../config/quorumSecurityConfig.ts";
@@ -18,6 +18,9 @@ export interface DialTarget {
   readonly port: number;
 }
 
+/** Longer than Kubernetes' DNS caches return the previous address of a member that has moved. */
+const addressLookupIntervalMs = 60_000;
+
 /**
  * The server-to-server transport for the election and quorum ports: TCP, followed by TLS and SASL if
  * configured.
@@ -29,7 +32,7 @@ export class PeerTransport {
   /** The host name that each socket was dialed with. */
   readonly #dialedHosts = new WeakMap<Socket, string>();
   /** The addresses of the member at the other end of each open connection that has passed authentication. */
-  readonly #addressesBySocket = new Map<Socket, Set<string | null>>();
+  readonly #addressesBySocket = new Map<Socket, readonly (string | null)[]>();
   readonly #getKnownHosts: KnownHostsProvider;
 
   /** @param keepAlive Whether to enable TCP keepalive (tcpKeepAlive). */
@@ -105,7 +108,9 @@ export class PeerTransport {
       startAttempt();
     };
     const addressWatcher = new AddressWatcher(target.host, restartAttempt, (address) =>
-      [...this.#addressesBySocket.values()].some((addresses) => addresses.has(formatJavaAddress(address))),
+      [...this.#addressesBySocket.values()].some((addresses) =>
+        addresses.includes(formatJavaAddress(address)),
+      ),
     );
     startAttempt();
     return () => cancel();
@@ -162,7 +167,7 @@ export class PeerTransport {
   /** Passes the socket to the listener and resumes it. Read-ahead bytes have already been unshifted. */
   #handOff(socket: Socket, listener: HandshakeListener): void {
     if (!socket.destroyed) {
-      this.#addressesBySocket.set(socket, new Set([formatJavaAddress(socket.remoteAddress)]));
+      this.#addressesBySocket.set(socket, [formatJavaAddress(socket.remoteAddress)]);
       socket.once("close", () => this.#addressesBySocket.delete(socket));
     }
     // The member may be new or have a new address, and this server may not dial it until the leader fails.
@@ -172,14 +177,22 @@ export class PeerTransport {
   }
 
   /**
-   * Records the addresses that a connected member's names have now, which can be dialed without DNS while
-   * `socket` is open. They differ from its source address behind NAT or a Kubernetes Service.
+   * Tracks the addresses of a connected member, which can be dialed without DNS while `socket` is open. They
+   * differ from its source address behind NAT or a Kubernetes Service. The first lookup is delayed, because a
+   * new connection often follows a move that DNS does not show yet.
    */
-  onMemberIdentified(socket: Socket, targets: readonly DialTarget[]): void {
-    for (const { host } of targets)
-      void resolveCurrentAddresses(host).then((addresses) => {
-        for (const address of addresses) this.#addressesBySocket.get(socket)?.add(formatJavaAddress(address));
-      });
+  trackAddresses(socket: Socket, targets: readonly DialTarget[], intervalMs = addressLookupIntervalMs): void {
+    if (!this.#addressesBySocket.has(socket)) return;
+    const remoteAddress = formatJavaAddress(socket.remoteAddress);
+    const lookUp = async (): Promise<void> => {
+      const results = await Promise.all(targets.map(({ host }) => resolveCurrentAddresses(host)));
+      const addresses = results.flat().map(formatJavaAddress);
+      if (addresses.length > 0 && this.#addressesBySocket.has(socket))
+        this.#addressesBySocket.set(socket, [remoteAddress, ...addresses]);
+      if (addresses.includes(remoteAddress)) clearInterval(timer);
+    };
+    const timer = setInterval(() => void lookUp(), intervalMs).unref();
+    socket.once("close", () => clearInterval(timer));
   }
 
   close(): void {

@@ -1,10 +1,11 @@
 import { once } from "node:events";
-import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { expect } from "chai";
 import { setMemberRegistry } from "../../../../src/server/peers/hostResolver.ts";
 import { PeerTransport } from "../../../../src/server/peers/transport.ts";
 import { stubDnsLookup } from "../../../harness/dnsStub.ts";
 import { skipUnless } from "../../../harness/platform.ts";
+import { waitFor } from "../../../harness/poll.ts";
 
 describe("PeerTransport.dial with a dual-stack host name", () => {
   let dnsStub: { restore(): void };
@@ -95,6 +96,57 @@ describe("PeerTransport.dial with a host name that no longer resolves", () => {
         for (const socket of sockets) socket.destroy();
         dnsStub.restore();
         transport.close();
+        server.close();
+      }
+    });
+});
+
+describe("PeerTransport.dial with a member that connects from another address", () => {
+  before(function () {
+    skipUnless(this, "loopbackRange");
+  });
+
+  for (const [title, intervalMs, result] of [
+    ["waits for DNS while the connection is new", undefined, "EAI_AGAIN"],
+    ["uses the address that DNS has last confirmed during the connection", 5, "127.0.0.3"],
+  ] as const)
+    it(title, async () => {
+      const host = `translated${intervalMs}.test`;
+      let [current, lookupCount] = [["127.0.0.2"], 0];
+      const addresses = Object.defineProperty({}, host, {
+        get: () => (lookupCount++, current),
+        enumerable: true,
+      });
+      const dnsStub = stubDnsLookup(addresses, "EAI_AGAIN");
+      const transport = new PeerTransport(null, null, false, () => [host]);
+      const server = createServer((socket) => socket.on("error", () => undefined)).listen(0, "0.0.0.0");
+      await once(server, "listening");
+      const target = { host, port: (server.address() as AddressInfo).port };
+      const memberSocket = connect(target.port, "127.0.0.1");
+      const waitForLookups = async (count: number): Promise<void> => {
+        const minCount = lookupCount + count;
+        await waitFor("lookups", () => lookupCount >= minCount, { timeoutMs: 10_000, intervalMs: 1 });
+      };
+      try {
+        await once(memberSocket, "connect");
+        const firstLookup = waitForLookups(1);
+        transport.verifyPeer(memberSocket, { onReady: () => undefined, onError: expect.fail });
+        transport.trackAddresses(memberSocket, [target], intervalMs);
+        await firstLookup;
+        current = ["127.0.0.3"];
+        if (intervalMs !== undefined) await waitForLookups(4);
+        current = [];
+        const outcome = await new Promise((resolve) => {
+          const onReady = (socket: Socket): void => {
+            resolve(socket.remoteAddress);
+            socket.destroy();
+          };
+          transport.dial(target, 5000, { onReady, onError: resolve });
+        });
+        expect(outcome).to.include(result);
+      } finally {
+        memberSocket.destroy();
+        dnsStub.restore();
         server.close();
       }
     });
