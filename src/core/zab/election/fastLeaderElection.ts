@@ -486,21 +486,31 @@ export class FastLeaderElection {
    * Replies with this server's vote if the sender needs it. Returns true if the sender is not a voter, in
    * which case the caller must not count its vote.
    */
-  #reply(sid: bigint, { state, electionEpoch }: Notification): boolean {
+  #reply(sid: bigint, notification: Notification): boolean {
     if (!this.#isVoter(sid)) {
       this.#send(sid, this.#getVoteForNonVoter(), this.#logicalClock);
       return true;
     }
-    if (state !== PeerState.LOOKING) return false;
+    if (notification.state !== PeerState.LOOKING) return false;
     if (this.#state !== PeerState.LOOKING) {
       this.#listener.onVoterLooking(sid);
       this.#send(sid, this.#currentVote, this.#currentVote.electionEpoch);
-    } else if (electionEpoch < this.#logicalClock && this.#isVoter(this.#electionState.sid)) {
+    } else if (this.#hasMissedProposal(notification) && this.#isVoter(this.#electionState.sid)) {
       // Reply only if this server is a voter. A non-voter's reply would not count, and would trigger an
       // endless exchange of replies.
       this.#send(sid, this.#proposal, this.#logicalClock);
     }
     return false;
+  }
+
+  /**
+   * Returns whether a LOOKING voter may not know this server's proposal. Voters with the override could
+   * otherwise elect worse data before the next resend, and no guarantee would prevent that.
+   */
+  #hasMissedProposal(notification: Notification): boolean {
+    const { electionEpoch, version } = notification;
+    if (electionEpoch !== this.#logicalClock) return electionEpoch < this.#logicalClock;
+    return version === overrideVersion && isPreferred(this.#proposal, notification, this.#configs);
   }
 
   /**

@@ -765,6 +765,14 @@ describe("FastLeaderElection on a server with no data", () => {
       expect(waitForDecisions(peer)).to.deep.equal(decisions);
     });
 
+  it("repeats its vote for a voter with the override that proposes worse data", () => {
+    const peer = createEmptyPeer({ dataLoss: "lostLogs", zxid: 9n });
+    peer.takeSent();
+    peer.receive(1n, { zxid: 8n, peerEpoch: 0n, version: overrideVersion });
+    peer.receive(3n, { zxid: 9n, peerEpoch: 0n, version: overrideVersion });
+    expect(peer.takeSent()).to.deep.equal(["1: 2 9 1 0"]);
+  });
+
   it("does not trust a repeated vote that reports no database", () => {
     const peer = createEmptyPeer();
     peer.receive(3n, { zxid: -1n, peerEpoch: -1n });
