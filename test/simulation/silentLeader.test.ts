@@ -115,12 +115,20 @@ describe("silent leader detection", () => {
     expect(haveKeptRoles()).to.equal(true);
   });
 
+  it("replaces a silent leader within 4.5 s if one follower's syncs take 300 ms", async () => {
+    const { ensemble, leader, followers, findSuccessor } = await setUp();
+    followers[0].disk.onOperation = ({ name }) => ensemble.time.sleep(/sync/i.test(name) ? 300 : 1);
+    ensemble.isolate(leader.sid);
+    await ensemble.advance(4500);
+    expect(findSuccessor()).to.not.equal(null);
+  });
+
   it("replaces a silent leader although the first sync was slow", async () => {
     const { ensemble, leader, followers, findSuccessor } = await setUp();
     const slowUntilMs = ensemble.time.nowMs + 1200;
     for (const { disk } of followers)
       disk.onOperation = ({ name }) =>
-        ensemble.time.sleep(/sync/i.test(name) && ensemble.time.nowMs < slowUntilMs ? 400 : 1);
+        ensemble.time.sleep(/sync/i.test(name) && ensemble.time.nowMs < slowUntilMs ? 450 : 1);
     ensemble.isolate(leader.sid);
     await ensemble.advance(3000);
     expect(findSuccessor()).to.not.equal(null);

@@ -22,8 +22,11 @@ export function isPreVote({ version }: Notification): boolean {
 /** Pre-votes start at half of the timeout and repeat every quarter, so the third marks its end. */
 const preVotesUntilTimeout = 3;
 
-/** An election takes about six consecutive syncs. On a slower disk, it would outlast most pauses. */
-const maxProbeMs = 250;
+/**
+ * An election takes about six consecutive syncs. On a slower disk, it would end after Curator has given up most
+ * sessions of 4 s, which could have survived a pause of the leader.
+ */
+const maxProbeMs = 400;
 
 /** When the first and the last of a voter's uninterrupted pre-votes arrived. */
 interface PreVoteSeries {
