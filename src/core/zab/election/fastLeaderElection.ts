@@ -135,6 +135,11 @@ export class FastLeaderElection {
    * Unlike the vote trackers, this map includes votes that arrive during or after the finalize wait.
    */
   readonly #latestLeaderBySid = new Map<bigint, bigint>();
+  /**
+   * The voters that have had a reply since the last broadcast. A vote of this round gets only one, because a
+   * voter whose member list omits this server answers every notification.
+   */
+  readonly #remindedSids = new Set<bigint>();
   readonly #backoff: ResendBackoff;
   #isFinalizing = false;
   /** When the election connection to the last elected leader was lost, unless it has voted since. */
@@ -437,6 +442,7 @@ export class FastLeaderElection {
 
   #broadcast(nowMs: number): void {
     this.#backoff.onBroadcast(nowMs);
+    this.#remindedSids.clear();
     for (const sid of getVoters(this.#configs)) this.#send(sid, this.#proposal, this.#logicalClock);
   }
 
@@ -495,9 +501,10 @@ export class FastLeaderElection {
     if (this.#state !== PeerState.LOOKING) {
       this.#listener.onVoterLooking(sid);
       this.#send(sid, this.#currentVote, this.#currentVote.electionEpoch);
-    } else if (this.#hasMissedProposal(notification) && this.#isVoter(this.#electionState.sid)) {
+    } else if (this.#hasMissedProposal(sid, notification) && this.#isVoter(this.#electionState.sid)) {
       // Reply only if this server is a voter. A non-voter's reply would not count, and would trigger an
       // endless exchange of replies.
+      this.#remindedSids.add(sid);
       this.#send(sid, this.#proposal, this.#logicalClock);
     }
     return false;
@@ -507,10 +514,11 @@ export class FastLeaderElection {
    * Returns whether a LOOKING voter may not know this server's proposal. Voters with the override could
    * otherwise elect worse data before the next resend, and no guarantee would prevent that.
    */
-  #hasMissedProposal(notification: Notification): boolean {
+  #hasMissedProposal(sid: bigint, notification: Notification): boolean {
     const { electionEpoch, version } = notification;
     if (electionEpoch !== this.#logicalClock) return electionEpoch < this.#logicalClock;
-    return version === overrideVersion && isPreferred(this.#proposal, notification, this.#configs);
+    if (version !== overrideVersion || this.#remindedSids.has(sid)) return false;
+    return isPreferred(this.#proposal, notification, this.#configs);
   }
 
   /**

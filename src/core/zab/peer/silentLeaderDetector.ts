@@ -23,8 +23,8 @@ export function isPreVote({ version }: Notification): boolean {
 const preVotesUntilTimeout = 3;
 
 /**
- * An election takes about six consecutive syncs. On a slower disk, it would end after Curator has given up most
- * sessions of 4 s, which could have survived a pause of the leader.
+ * An election takes about six consecutive syncs. On a slower disk, it would end after Curator has given up
+ * most sessions of 4 s, which could have survived a pause of the leader.
  */
 const maxProbeMs = 400;
 

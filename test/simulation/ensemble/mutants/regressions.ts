@@ -115,8 +115,8 @@ export const regressionMutants: Mutants = {
     patches: [
       {
         file: "zab/election/dataLossGuard.ts",
-        before: "this.canBeOldVote(sid, vote.electionEpoch)",
-        after: "false",
+        before: "if (this.canBeOldVote(sid, vote.electionEpoch))",
+        after: "if (false)",
       },
     ],
   },

@@ -765,10 +765,10 @@ describe("FastLeaderElection on a server with no data", () => {
       expect(waitForDecisions(peer)).to.deep.equal(decisions);
     });
 
-  it("repeats its vote for a voter with the override that proposes worse data", () => {
+  it("repeats its vote once for a voter with the override that proposes worse data", () => {
     const peer = createEmptyPeer({ dataLoss: "lostLogs", zxid: 9n });
     peer.takeSent();
-    peer.receive(1n, { zxid: 8n, peerEpoch: 0n, version: overrideVersion });
+    for (let i = 0; i < 2; i++) peer.receive(1n, { zxid: 8n, peerEpoch: 0n, version: overrideVersion });
     peer.receive(3n, { zxid: 9n, peerEpoch: 0n, version: overrideVersion });
     expect(peer.takeSent()).to.deep.equal(["1: 2 9 1 0"]);
   });
