@@ -20,7 +20,9 @@ const adviceByCode: Readonly<Record<HealthCondition["code"], Advice>> = {
   no_leader: createOutageAdvice(
     `start the unresponsive voters or, if they are running, check the network; then ${runOnHost}`,
   ),
-  synchronising: createOutageAdvice("wait; if this persists, check the server's disk and its network"),
+  synchronising: createOutageAdvice(
+    "wait; if this persists, check the server's disk and its network, and run zabra doctor on the other members",
+  ),
   no_quorum: createOutageAdvice("check the other voters and the network"),
   leader_silent: createOutageAdvice("check the leader and the network"),
   not_committed: {

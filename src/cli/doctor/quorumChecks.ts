@@ -201,15 +201,18 @@ export async function checkRunningServer(
 }
 
 /** Reports the members that a server with a leader cannot reach. */
-function noteUnreachablePeers(results: readonly PeerProbeResult[]): Finding[] {
+export function noteUnreachablePeers(results: readonly PeerProbeResult[]): Finding[] {
   return results
     .filter(({ error, isRejected }) => error !== null && !isRejected)
-    .map(({ sid, address, error }) => ({
+    .map(({ sid, address, error, problem }) => ({
       kind: "member",
       weight: "note",
       cause: `the election port of server ${sid} at ${address} is unreachable: ${error}`,
       loss: "none, but the ensemble may tolerate fewer failures",
-      next: `run zabra doctor <zoo.cfg> on the host of server ${sid}, and check the network`,
+      next:
+        problem === "unresolved"
+          ? `if server ${sid} is running, restore DNS, or add its name to the hosts file of each member`
+          : `run zabra doctor <zoo.cfg> on the host of server ${sid}, and check the network`,
     }));
 }
 

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { createNoLeaderFinding } from "../../../src/cli/doctor/quorumChecks.ts";
+import { createNoLeaderFinding, noteUnreachablePeers } from "../../../src/cli/doctor/quorumChecks.ts";
 import { formatRemedy } from "../../../src/cli/doctor/remedy.ts";
 
 describe("the doctor's advice if all members are reachable but have no leader", () => {
@@ -20,5 +20,12 @@ describe("the doctor's advice if a member is unreachable", () => {
     });
     expect(unresolved).to.include("DNS does not resolve zk2:3888").and.include("hosts file");
     expect(refused).not.to.include("DNS");
+  });
+
+  it("also names DNS on an elected leader that waits for that member", () => {
+    const [{ next }] = noteUnreachablePeers([
+      { sid: 2n, address: "zk2:3888", error: "failed", isRejected: false, problem: "unresolved" },
+    ]);
+    expect(next).to.include("restore DNS");
   });
 });
