@@ -211,7 +211,8 @@ export function noteUnreachablePeers(results: readonly PeerProbeResult[]): Findi
       loss: "none, but the ensemble may tolerate fewer failures",
       next:
         problem === "unresolved"
-          ? `if server ${sid} is running, restore DNS, or add its name to the hosts file of each member`
+          ? `check the name in server.${sid}, and start that server if it is down. Otherwise, restore DNS, ` +
+            "or add the name to the hosts file of each member"
           : `run zabra doctor <zoo.cfg> on the host of server ${sid}, and check the network`,
     }));
 }
