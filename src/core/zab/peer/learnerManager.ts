@@ -58,6 +58,8 @@ export class LearnerManager {
   #failedAttemptCount = 0;
   /** Number of failed connections during which the leader started sending a snapshot. */
   #failedSnapshotCount = 0;
+  /** Whether the last attempt had a connection. */
+  #hasReachedLeader = false;
 
   constructor(deps: LearnerManagerDeps, random: () => number, conflictDetector: ConfigConflictDetector) {
     const { options, history, config, io, clock } = deps;
@@ -148,11 +150,12 @@ export class LearnerManager {
 
   /**
    * Returns the backoff delay after failed attempts. The delay doubles while snapshot transfers keep failing,
-   * because each transfer puts load on the leader. The delay stays well below initLimit, which is how long a
-   * new leader waits for its quorum.
+   * because each transfer puts load on the leader. A new leader can give up during that delay, so a voter
+   * that has not reached its last leader connects to the next one at once.
    */
   #computeBackoffMs(): number {
     if (this.#failedAttemptCount < failuresBeforeBackoff) return 0;
+    if (!this.#hasReachedLeader && this.#deps.config.isParticipant) return 0;
     const { tickTimeMs, initLimit } = this.#deps.options;
     return (
       (tickTimeMs / 2) *
@@ -202,6 +205,7 @@ export class LearnerManager {
     if (learner === null) return;
     const { config, io } = this.#deps;
     const isEstablished = learner.server !== null;
+    this.#hasReachedLeader = learner.isConnected;
     if (!isEstablished) this.#failedAttemptCount++;
     if (!isEstablished && learner.hasStartedSnapshot) this.#failedSnapshotCount++;
     this.#proposedConfigVersion = learner.proposedConfigVersion ?? this.#proposedConfigVersion;

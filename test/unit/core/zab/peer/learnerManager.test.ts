@@ -9,9 +9,9 @@ const noop = (): void => undefined;
 
 /**
  * Returns the delays before nine consecutive connection attempts. In each attempt, the leader sends a packet
- * of the given `type` and then closes the connection.
+ * of the given `type` and then closes the connection. In attempt `missedAttempt`, there is no connection.
  */
-function measureRetryDelays(type: PacketType): number[] {
+function measureRetryDelays(type: PacketType, missedAttempt = -1): number[] {
   const clock = { monotonicMs: 0 };
   let hasDialed = false;
   const deps = {
@@ -32,13 +32,17 @@ function measureRetryDelays(type: PacketType): number[] {
   const manager: LearnerManager = new LearnerManager(deps, () => 0, {
     onLeaderDisconnect: noop,
   } as unknown as ConfigConflictDetector);
-  return Array.from({ length: 9 }, () => {
+  return Array.from({ length: 9 }, (_, attempt) => {
     const startMs = clock.monotonicMs;
     hasDialed = false;
     manager.start(2n, { peerEpoch: 2n, zxid: 0n } as Vote, false);
     const { learner } = manager;
     if (!hasDialed) clock.monotonicMs = learner?.nextDueMs ?? NaN;
     learner?.tick();
+    if (attempt === missedAttempt) {
+      learner?.fail("refused");
+      return clock.monotonicMs - startMs;
+    }
     learner?.onConnect();
     learner?.handlePacket({ type: PacketType.LEADERINFO, zxid: makeZxid(2, 0), data: null, authinfo: null });
     learner?.handlePacket({ type, zxid: makeZxid(2, 5), data: null, authinfo: null });
@@ -52,6 +56,10 @@ describe("LearnerManager", () => {
     expect(measureRetryDelays(PacketType.SNAP)).to.deep.equal([
       0, 0, 0, 1000, 2000, 4000, 8000, 10_000, 10_000,
     ]);
+  });
+
+  it("connects at once after a leader has given up during the delay", () => {
+    expect(measureRetryDelays(PacketType.SNAP, 6).slice(6)).to.deep.equal([8000, 0, 10_000]);
   });
 
   it("retries every half tick while DIFF synchronizations keep failing", () => {
