@@ -416,11 +416,6 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
     return this.#isConnected;
   }
 
-  /** Whether the leader has started sending a snapshot. */
-  get hasStartedSnapshot(): boolean {
-    return this.#sync.isReceivingSnapshot || this.#sync.hasSnapshot;
-  }
-
   /** The epoch sent by the leader, or 0 if it has not been received yet. */
   get epoch(): number {
     return this.#sync.epoch;

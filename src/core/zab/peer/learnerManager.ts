@@ -8,7 +8,7 @@ import type { RoleListener } from "../roleInterfaces.ts";
 import type { ConfigConflictDetector } from "./configMismatchWarnings.ts";
 import type { ConfigStore } from "./configStore.ts";
 import { ObserverMasterList, ObserverMasterRole } from "./observerMasterSelection.ts";
-import type { PeerOptions } from "./options.ts";
+import { getMinConnectWaitMs, type PeerOptions } from "./options.ts";
 import type { PeerIo } from "./peerIo.ts";
 import type { PeerHistory } from "./peerTxnHistory.ts";
 
@@ -56,10 +56,6 @@ export class LearnerManager {
    * server starts serving.
    */
   #failedAttemptCount = 0;
-  /** Number of failed connections during which the leader started sending a snapshot. */
-  #failedSnapshotCount = 0;
-  /** Whether the last attempt had a connection. */
-  #hasReachedLeader = false;
 
   constructor(deps: LearnerManagerDeps, random: () => number, conflictDetector: ConfigConflictDetector) {
     const { options, history, config, io, clock } = deps;
@@ -149,18 +145,13 @@ export class LearnerManager {
   }
 
   /**
-   * Returns the backoff delay after failed attempts. The delay doubles while snapshot transfers keep failing,
-   * because each transfer puts load on the leader. A new leader can give up during that delay, so a voter
-   * that has not reached its last leader connects to the next one at once.
+   * Returns the backoff delay after failed attempts. It is shorter than a new leader's wait for its quorum,
+   * because every election would fail otherwise if the quorum needs this server.
    */
   #computeBackoffMs(): number {
     if (this.#failedAttemptCount < failuresBeforeBackoff) return 0;
-    if (!this.#hasReachedLeader && this.#deps.config.isParticipant) return 0;
-    const { tickTimeMs, initLimit } = this.#deps.options;
-    return (
-      (tickTimeMs / 2) *
-      Math.min(2 ** Math.max(0, this.#failedSnapshotCount - failuresBeforeBackoff), initLimit)
-    );
+    const { options } = this.#deps;
+    return Math.min(options.tickTimeMs, getMinConnectWaitMs(options)) / 2;
   }
 
   /**
@@ -188,10 +179,9 @@ export class LearnerManager {
     return { sid: master.sid, port: "observerMaster", delayMs: master.hasWrapped ? delayMs : 0 };
   }
 
-  /** Resets the failure counters. Called when this server starts serving clients in any role. */
+  /** Resets the failure counter. Called when this server starts serving clients in any role. */
   resetBackoff(): void {
     this.#failedAttemptCount = 0;
-    this.#failedSnapshotCount = 0;
   }
 
   /** Called when this server is established as a follower and can start accepting observers. */
@@ -205,9 +195,7 @@ export class LearnerManager {
     if (learner === null) return;
     const { config, io } = this.#deps;
     const isEstablished = learner.server !== null;
-    this.#hasReachedLeader = learner.isConnected;
     if (!isEstablished) this.#failedAttemptCount++;
-    if (!isEstablished && learner.hasStartedSnapshot) this.#failedSnapshotCount++;
     this.#proposedConfigVersion = learner.proposedConfigVersion ?? this.#proposedConfigVersion;
     this.#isAheadOfLeader = !isEstablished && this.#wasAheadOfLeader(learner.epoch);
     if (learner.isConnected)

@@ -9,13 +9,20 @@ const noop = (): void => undefined;
 
 /**
  * Returns the delays before nine consecutive connection attempts. In each attempt, the leader sends a packet
- * of the given `type` and then closes the connection. In attempt `missedAttempt`, there is no connection.
+ * of the given `type` and then closes the connection.
  */
-function measureRetryDelays(type: PacketType, missedAttempt = -1): number[] {
+function measureRetryDelays(type: PacketType, maxTimeToWaitForEpochMs = -1): number[] {
   const clock = { monotonicMs: 0 };
   let hasDialed = false;
   const deps = {
-    options: { sid: 1n, tickTimeMs: 2000, initLimit: 10, syncLimit: 5, maxJuteLength: 1 << 20 },
+    options: {
+      sid: 1n,
+      tickTimeMs: 2000,
+      initLimit: 10,
+      syncLimit: 5,
+      maxJuteLength: 1 << 20,
+      maxTimeToWaitForEpochMs,
+    },
     config: { isParticipant: true, committed: { version: 0n, votingMembers: new Set([1n]) } },
     history: {
       data: { epochs: { accepted: 2, current: 1 }, lastZxid: 0n, corruption: null },
@@ -32,17 +39,13 @@ function measureRetryDelays(type: PacketType, missedAttempt = -1): number[] {
   const manager: LearnerManager = new LearnerManager(deps, () => 0, {
     onLeaderDisconnect: noop,
   } as unknown as ConfigConflictDetector);
-  return Array.from({ length: 9 }, (_, attempt) => {
+  return Array.from({ length: 9 }, () => {
     const startMs = clock.monotonicMs;
     hasDialed = false;
     manager.start(2n, { peerEpoch: 2n, zxid: 0n } as Vote, false);
     const { learner } = manager;
     if (!hasDialed) clock.monotonicMs = learner?.nextDueMs ?? NaN;
     learner?.tick();
-    if (attempt === missedAttempt) {
-      learner?.fail("refused");
-      return clock.monotonicMs - startMs;
-    }
     learner?.onConnect();
     learner?.handlePacket({ type: PacketType.LEADERINFO, zxid: makeZxid(2, 0), data: null, authinfo: null });
     learner?.handlePacket({ type, zxid: makeZxid(2, 5), data: null, authinfo: null });
@@ -52,17 +55,12 @@ function measureRetryDelays(type: PacketType, missedAttempt = -1): number[] {
 }
 
 describe("LearnerManager", () => {
-  it("backs off exponentially, up to half of initLimit, while SNAP synchronizations keep failing", () => {
-    expect(measureRetryDelays(PacketType.SNAP)).to.deep.equal([
-      0, 0, 0, 1000, 2000, 4000, 8000, 10_000, 10_000,
-    ]);
-  });
+  for (const type of ["DIFF", "SNAP"] as const)
+    it(`retries every half tick while ${type} synchronizations keep failing`, () => {
+      expect(measureRetryDelays(PacketType[type])).to.deep.equal([0, 0, 0, ...Array(6).fill(1000)]);
+    });
 
-  it("connects at once after a leader has given up during the delay", () => {
-    expect(measureRetryDelays(PacketType.SNAP, 6).slice(6)).to.deep.equal([8000, 0, 10_000]);
-  });
-
-  it("retries every half tick while DIFF synchronizations keep failing", () => {
-    expect(measureRetryDelays(PacketType.DIFF)).to.deep.equal([0, 0, 0, 1000, 1000, 1000, 1000, 1000, 1000]);
+  it("connects before a leader with a short leader.maxTimeToWaitForEpoch gives up", () => {
+    expect(Math.max(...measureRetryDelays(PacketType.SNAP, 300))).to.equal(150);
   });
 });
