@@ -17,6 +17,8 @@ import type { PeerHistory } from "./peerTxnHistory.ts";
  * persistent failure would cause many attempts per second, each with its own log line.
  */
 const failuresBeforeBackoff = 3;
+/** Limits the rate of attempts if `leader.maxTimeToWaitForEpoch` is very small. */
+const minBackoffMs = 50;
 
 /** The server to sync from and the delay before connecting to it. */
 interface MasterSelection extends LearnerMaster {
@@ -145,13 +147,13 @@ export class LearnerManager {
   }
 
   /**
-   * Returns the backoff delay after failed attempts. It is shorter than a new leader's wait for its quorum,
-   * because every election would fail otherwise if the quorum needs this server.
+   * Returns the backoff delay after failed attempts. It must be shorter than the time that a new leader
+   * with the same settings waits for its quorum. Otherwise, every election that needs this server fails.
    */
   #computeBackoffMs(): number {
     if (this.#failedAttemptCount < failuresBeforeBackoff) return 0;
     const { options } = this.#deps;
-    return Math.min(options.tickTimeMs, getMinConnectWaitMs(options)) / 2;
+    return Math.min(options.tickTimeMs / 2, Math.max(getMinConnectWaitMs(options) / 2, minBackoffMs));
   }
 
   /**

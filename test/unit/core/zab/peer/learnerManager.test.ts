@@ -63,4 +63,8 @@ describe("LearnerManager", () => {
   it("connects before a leader with a short leader.maxTimeToWaitForEpoch gives up", () => {
     expect(Math.max(...measureRetryDelays(PacketType.SNAP, 300))).to.equal(150);
   });
+
+  it("still backs off if leader.maxTimeToWaitForEpoch is 0", () => {
+    expect(measureRetryDelays(PacketType.SNAP, 0).at(-1)).to.equal(50);
+  });
 });
