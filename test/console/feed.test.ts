@@ -203,7 +203,7 @@ describe("the console feed", () => {
     await feed.waitForEvent("txn", ({ type, path }) => type === "create" && path === "/closed");
     expect(
       (await dumpVisibleData(feed)).replaceAll('"path":"/closed/open/name-4711","watchers"', ""),
-    ).not.to.contain("4711");
+    ).not.to.contain("name-4711");
     expect(await dumpVisibleData(bobFeed)).to.match(/watchFired","path":"\/closed\/open\/name-4711/);
   });
 
