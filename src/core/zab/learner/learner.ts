@@ -325,8 +325,8 @@ const dialBackoffFactors = [0.02, 0.04, 0.08, 0.16, 0.3, 0.6];
  * until initLimit expires.
  */
 const maxDialAttempts = 26;
-/** An observer gives up after 0.4 s, as in ZooKeeper, because no quorum waits for it. */
-const maxObserverDialAttempts = 10;
+/** The attempts in ZooKeeper's 0.4 s. Applies if no quorum waits for this server, or the leader is gone. */
+const reducedDialAttempts = 10;
 
 /** A leader that confirms many syncs sends PINGs much more often than ECHO is needed. */
 const minEchoIntervalMs = 40;
@@ -357,7 +357,6 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   readonly #listener: RoleListener;
   readonly #timeouts: LearnerTimeouts;
   readonly #isParticipant: boolean;
-  readonly #maxDialAttempts: number;
   readonly #nowMs: () => number;
   readonly #sync: LearnerSync;
   readonly #digestChecker: DigestChecker;
@@ -366,6 +365,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   #broadcast: LearnerBroadcast | null = null;
   #server: ZooKeeperServer | null = null;
   #dialAttempts = 0;
+  #maxDialAttempts: number;
   #nextDialMs = Number.POSITIVE_INFINITY;
   #isConnected = false;
   /** True during the discovery phase, which ends with the first packet after LEADERINFO. */
@@ -395,7 +395,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
     this.#timeouts = timeouts;
     this.#isParticipant = state.isParticipant;
     const isVoter = state.isParticipant || state.isPendingVoter === true;
-    this.#maxDialAttempts = isVoter ? maxDialAttempts : maxObserverDialAttempts;
+    this.#maxDialAttempts = isVoter ? maxDialAttempts : reducedDialAttempts;
     this.#reader.lengthMax = getReadLimitBytes(maxJuteLength);
     this.#nowMs = nowMs;
     this.#lastReceivedMs = nowMs();
@@ -461,6 +461,17 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
     if (delayMs === 0) return this.#dial();
     this.#nextDialMs = this.#nowMs() + delayMs;
     this.#lastReceivedMs = this.#nextDialMs;
+  }
+
+  /**
+   * Called if the leader has probably stopped or left its role, so that the next election may need this
+   * server. Refused connections are retried only briefly. A learner that is backing off dials immediately,
+   * and only once.
+   */
+  suspectLeader(): void {
+    const isBackingOff = this.#dialAttempts === 0 && this.#nextDialMs !== Infinity;
+    this.#maxDialAttempts = Math.min(this.#maxDialAttempts, isBackingOff ? 1 : reducedDialAttempts);
+    if (isBackingOff) this.#nextDialMs = this.#nowMs();
   }
 
   onConnect(): void {

@@ -1,3 +1,4 @@
+import { PeerState, type Notification } from "../../../../protocol/records/election.ts";
 import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { Vote } from "../election/types.ts";
@@ -58,6 +59,10 @@ export class LearnerManager {
    * server starts serving.
    */
   #failedAttemptCount = 0;
+  /** The vote that started the current or last attempt. */
+  #vote: Vote | null = null;
+  /** The members that have sent no notification since their election connection was lost. */
+  readonly #disconnectedSids = new Set<bigint>();
 
   constructor(deps: LearnerManagerDeps, random: () => number, conflictDetector: ConfigConflictDetector) {
     const { options, history, config, io, clock } = deps;
@@ -142,13 +147,35 @@ export class LearnerManager {
     this.#learner = learner;
     this.#isAheadOfLeader = false;
     this.#electedLeaderState = { currentEpoch: Number(vote.peerEpoch), lastZxid: vote.zxid };
-    const { delayMs } = master;
-    learner.start(Math.max(delayMs, this.#computeBackoffMs()));
+    const backoffMs = leaderSid === this.#vote?.leader ? this.#computeBackoffMs() : 0;
+    this.#vote = vote;
+    learner.start(Math.max(master.delayMs, backoffMs));
+    if (this.#isElectedLeader(leaderSid) && this.#disconnectedSids.has(leaderSid)) learner.suspectLeader();
+  }
+
+  onElectionConnectionLost(sid: bigint): void {
+    if (this.#deps.config.lastSeen.servers.has(sid)) this.#disconnectedSids.add(sid);
+    if (this.#isElectedLeader(sid)) this.#learner?.suspectLeader();
+  }
+
+  onNotification(sid: bigint, { state, electionEpoch }: Notification): void {
+    this.#disconnectedSids.delete(sid);
+    const isLaterRound = this.#vote !== null && electionEpoch > this.#vote.electionEpoch;
+    if (state === PeerState.LOOKING && isLaterRound && this.#isElectedLeader(sid))
+      this.#learner?.suspectLeader();
   }
 
   /**
-   * Returns the backoff delay after failed attempts. It must be shorter than the time that a new leader
-   * with the same settings waits for its quorum. Otherwise, every election that needs this server fails.
+   * False for a leader that a reconfiguration has designated (round -1). A reconfiguration closes the
+   * election connections, and a new connection can repeat an older notification.
+   */
+  #isElectedLeader(sid: bigint): boolean {
+    return sid === this.#vote?.leader && this.#vote.electionEpoch !== -1n;
+  }
+
+  /**
+   * Returns the delay before another attempt with the same leader. If the quorum needs this server, a leader
+   * with the same settings must still be waiting afterward.
    */
   #computeBackoffMs(): number {
     if (this.#failedAttemptCount < failuresBeforeBackoff) return 0;

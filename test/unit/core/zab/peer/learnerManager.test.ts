@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { PeerState, type Notification } from "../../../../../protocol/records/election.ts";
 import { PacketType } from "../../../../../protocol/records/quorum.ts";
 import { makeZxid } from "../../../../../protocol/zxidAndHex.ts";
 import type { Vote } from "../../../../../src/core/zab/election/types.ts";
@@ -7,23 +8,22 @@ import { LearnerManager, type LearnerManagerDeps } from "../../../../../src/core
 
 const noop = (): void => undefined;
 
-/**
- * Returns the delays before nine consecutive connection attempts. In each attempt, the leader sends a packet
- * of the given `type` and then closes the connection.
- */
-function measureRetryDelays(type: PacketType, maxTimeToWaitForEpochMs = -1): number[] {
+function setUp(maxTimeToWaitForEpochMs = -1) {
   const clock = { monotonicMs: 0 };
   let hasDialed = false;
+  const sids = new Set([1n, 2n, 3n]);
+  const config = { version: 0n, votingMembers: sids, servers: sids };
   const deps = {
     options: {
       sid: 1n,
       tickTimeMs: 2000,
       initLimit: 10,
       syncLimit: 5,
+      connectDelayMs: 100,
       maxJuteLength: 1 << 20,
       maxTimeToWaitForEpochMs,
     },
-    config: { isParticipant: true, committed: { version: 0n, votingMembers: new Set([1n]) } },
+    config: { isParticipant: true, committed: config, lastSeen: config },
     history: {
       data: { epochs: { accepted: 2, current: 1 }, lastZxid: 0n, corruption: null },
       canTruncate: true,
@@ -39,19 +39,45 @@ function measureRetryDelays(type: PacketType, maxTimeToWaitForEpochMs = -1): num
   const manager: LearnerManager = new LearnerManager(deps, () => 0, {
     onLeaderDisconnect: noop,
   } as unknown as ConfigConflictDetector);
-  return Array.from({ length: 9 }, () => {
-    const startMs = clock.monotonicMs;
+  const follow = (leader: bigint, electionEpoch = 5n): void => {
     hasDialed = false;
-    manager.start(2n, { peerEpoch: 2n, zxid: 0n } as Vote, false);
+    manager.start(leader, { leader, electionEpoch, peerEpoch: 2n, zxid: 0n } as Vote, false);
+  };
+  const awaitDial = (): void => {
+    if (!hasDialed) clock.monotonicMs = manager.learner?.nextDueMs ?? NaN;
+    manager.learner?.tick();
+    hasDialed = false;
+  };
+  /** Returns the delay before an attempt in which the leader disconnects during the sync. */
+  const failSync = (type: PacketType = PacketType.SNAP, leader = 2n): number => {
+    const startMs = clock.monotonicMs;
+    follow(leader);
+    awaitDial();
     const { learner } = manager;
-    if (!hasDialed) clock.monotonicMs = learner?.nextDueMs ?? NaN;
-    learner?.tick();
     learner?.onConnect();
     learner?.handlePacket({ type: PacketType.LEADERINFO, zxid: makeZxid(2, 0), data: null, authinfo: null });
     learner?.handlePacket({ type, zxid: makeZxid(2, 5), data: null, authinfo: null });
     learner?.onConnectionLost("closed");
     return clock.monotonicMs - startMs;
-  });
+  };
+  /** Refuses every connection, and returns the time until the learner gives up. */
+  const refuseConnections = (): number => {
+    const startMs = clock.monotonicMs;
+    while (manager.learner !== null) {
+      awaitDial();
+      manager.learner.onConnectionLost("refused");
+    }
+    return clock.monotonicMs - startMs;
+  };
+  const receiveVote = (sid: bigint, electionEpoch: bigint): void =>
+    manager.onNotification(sid, { state: PeerState.LOOKING, electionEpoch } as Notification);
+  return { manager, follow, failSync, refuseConnections, receiveVote };
+}
+
+/** Returns the delays before nine consecutive attempts that fail. */
+function measureRetryDelays(type: PacketType, maxTimeToWaitForEpochMs = -1): number[] {
+  const { failSync } = setUp(maxTimeToWaitForEpochMs);
+  return Array.from({ length: 9 }, () => failSync(type));
 }
 
 describe("LearnerManager", () => {
@@ -66,5 +92,81 @@ describe("LearnerManager", () => {
 
   it("still backs off if leader.maxTimeToWaitForEpoch is 0", () => {
     expect(measureRetryDelays(PacketType.SNAP, 0).at(-1)).to.equal(50);
+  });
+
+  it("connects to another leader without a delay, and backs off if that fails too", () => {
+    const { failSync } = setUp();
+    const delaysMs = [2n, 2n, 2n, 2n, 3n, 3n].map((leader) => failSync(PacketType.SNAP, leader));
+    expect(delaysMs).to.deep.equal([0, 0, 0, 1000, 0, 1000]);
+  });
+
+  it("returns to the election at once if the leader stops during the backoff", () => {
+    const { manager, follow, failSync, refuseConnections } = setUp();
+    for (let i = 0; i < 3; i++) failSync();
+    follow(2n);
+    manager.onElectionConnectionLost(2n);
+    expect(refuseConnections()).to.equal(0);
+  });
+
+  describe("with a leader that refuses connections", () => {
+    const cases: Record<string, [expectedMs: number, act: (context: ReturnType<typeof setUp>) => void]> = {
+      "is still in the election that it has won": [
+        2020,
+        ({ follow, receiveVote }) => {
+          follow(2n);
+          receiveVote(2n, 5n);
+        },
+      ],
+      "has started another election": [
+        420,
+        ({ follow, receiveVote }) => {
+          follow(2n);
+          receiveVote(2n, 6n);
+        },
+      ],
+      "has closed its election connection": [
+        420,
+        ({ follow, manager }) => {
+          follow(2n);
+          manager.onElectionConnectionLost(2n);
+        },
+      ],
+      "has closed its election connection before the decision": [
+        420,
+        ({ follow, manager }) => {
+          manager.onElectionConnectionLost(2n);
+          follow(2n);
+        },
+      ],
+      "has voted on a new connection": [
+        2020,
+        ({ follow, manager, receiveVote }) => {
+          manager.onElectionConnectionLost(2n);
+          receiveVote(2n, 5n);
+          follow(2n);
+        },
+      ],
+      "was designated by a reconfiguration that closes the election connections": [
+        2020,
+        ({ follow, manager }) => {
+          follow(2n, -1n);
+          manager.onElectionConnectionLost(2n);
+        },
+      ],
+      "is not the member that has failed": [
+        2020,
+        ({ follow, manager, receiveVote }) => {
+          follow(2n);
+          receiveVote(3n, 6n);
+          manager.onElectionConnectionLost(3n);
+        },
+      ],
+    };
+    for (const [situation, [expectedMs, act]] of Object.entries(cases))
+      it(`gives up after ${expectedMs} ms if the leader ${situation}`, () => {
+        const context = setUp();
+        act(context);
+        expect(context.refuseConnections()).to.equal(expectedMs);
+      });
   });
 });
