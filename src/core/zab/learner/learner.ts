@@ -327,6 +327,11 @@ const dialBackoffFactors = [0.02, 0.04, 0.08, 0.16, 0.3, 0.6];
 const maxDialAttempts = 26;
 /** The attempts in ZooKeeper's 0.4 s. Applies if no quorum waits for this server, or the leader is gone. */
 const reducedDialAttempts = 10;
+/**
+ * A proxy accepts a connection to a closed port, and then closes it. For this long after an election, such a
+ * connection counts as refused. DIFFERS: ZooKeeper starts another election, while the leader waits for it.
+ */
+const portOpeningMs = 1000;
 
 /** A leader that confirms many syncs sends PINGs much more often than ECHO is needed. */
 const minEchoIntervalMs = 40;
@@ -367,6 +372,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   #dialAttempts = 0;
   #maxDialAttempts: number;
   #nextDialMs = Number.POSITIVE_INFINITY;
+  #portOpenByMs = -Infinity;
   #isConnected = false;
   /** True during the discovery phase, which ends with the first packet after LEADERINFO. */
   #isInDiscovery = true;
@@ -456,8 +462,12 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
 
   // ---- inputs -----------------------------------------------------------------------------------
 
-  /** Connects to the leader or observer master after `delayMs`. */
-  start(delayMs = 0): void {
+  /**
+   * Connects to the leader or observer master after `delayMs`.
+   * @param isNewLeader Whether this is the first attempt since the leader was elected.
+   */
+  start(delayMs = 0, isNewLeader = false): void {
+    if (isNewLeader) this.#portOpenByMs = this.#nowMs() + portOpeningMs;
     if (delayMs === 0) return this.#dial();
     this.#nextDialMs = this.#nowMs() + delayMs;
     this.#lastReceivedMs = this.#nextDialMs;
@@ -466,10 +476,10 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   /**
    * Called if the leader has probably stopped or left its role, so that the next election may need this
    * server. Refused connections are retried only briefly. A learner that is backing off dials immediately,
-   * and only once.
+   * and only once, because that leader has had time to open its port.
    */
   suspectLeader(): void {
-    const isBackingOff = this.#dialAttempts === 0 && this.#nextDialMs !== Infinity;
+    const isBackingOff = this.#dialAttempts === 0;
     this.#maxDialAttempts = Math.min(this.#maxDialAttempts, isBackingOff ? 1 : reducedDialAttempts);
     if (isBackingOff) this.#nextDialMs = this.#nowMs();
   }
@@ -512,6 +522,8 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
 
   onConnectionLost(reason: string): void {
     if (this.#isStopped) return;
+    const canBeOpeningPort = this.#nowMs() < this.#portOpenByMs && this.#maxDialAttempts === maxDialAttempts;
+    if (canBeOpeningPort && !this.hasReceivedEpoch) this.#isConnected = false;
     if (!this.#isConnected && this.#dialAttempts < this.#maxDialAttempts) {
       const { connectDelayMs } = this.#timeouts;
       const nextDialMs =

@@ -9,7 +9,7 @@ import type { RoleListener } from "../roleInterfaces.ts";
 import type { ConfigConflictDetector } from "./configMismatchWarnings.ts";
 import type { ConfigStore } from "./configStore.ts";
 import { ObserverMasterList, ObserverMasterRole } from "./observerMasterSelection.ts";
-import { getMinConnectWaitMs, type PeerOptions } from "./options.ts";
+import type { PeerOptions } from "./options.ts";
 import type { PeerIo } from "./peerIo.ts";
 import type { PeerHistory } from "./peerTxnHistory.ts";
 
@@ -18,8 +18,6 @@ import type { PeerHistory } from "./peerTxnHistory.ts";
  * persistent failure would cause many attempts per second, each with its own log line.
  */
 const failuresBeforeBackoff = 3;
-/** Limits the rate of attempts if `leader.maxTimeToWaitForEpoch` is very small. */
-const minBackoffMs = 50;
 
 /** The server to sync from and the delay before connecting to it. */
 interface MasterSelection extends LearnerMaster {
@@ -147,9 +145,11 @@ export class LearnerManager {
     this.#learner = learner;
     this.#isAheadOfLeader = false;
     this.#electedLeaderState = { currentEpoch: Number(vote.peerEpoch), lastZxid: vote.zxid };
-    const backoffMs = leaderSid === this.#vote?.leader ? this.#computeBackoffMs() : 0;
+    // A new leader may need this server for its quorum, so the first attempt with it has no backoff.
+    const isNewLeader = leaderSid !== this.#vote?.leader || vote.electionEpoch !== this.#vote.electionEpoch;
+    const shouldBackOff = !isNewLeader && this.#failedAttemptCount >= failuresBeforeBackoff;
     this.#vote = vote;
-    learner.start(Math.max(master.delayMs, backoffMs));
+    learner.start(Math.max(master.delayMs, shouldBackOff ? tickTimeMs / 2 : 0), isNewLeader);
     if (this.#isElectedLeader(leaderSid) && this.#disconnectedSids.has(leaderSid)) learner.suspectLeader();
   }
 
@@ -171,16 +171,6 @@ export class LearnerManager {
    */
   #isElectedLeader(sid: bigint): boolean {
     return sid === this.#vote?.leader && this.#vote.electionEpoch !== -1n;
-  }
-
-  /**
-   * Returns the delay before another attempt with the same leader. If the quorum needs this server, a leader
-   * with the same settings must still be waiting afterward.
-   */
-  #computeBackoffMs(): number {
-    if (this.#failedAttemptCount < failuresBeforeBackoff) return 0;
-    const { options } = this.#deps;
-    return Math.min(options.tickTimeMs / 2, Math.max(getMinConnectWaitMs(options) / 2, minBackoffMs));
   }
 
   /**

@@ -8,7 +8,7 @@ import { LearnerManager, type LearnerManagerDeps } from "../../../../../src/core
 
 const noop = (): void => undefined;
 
-function setUp(maxTimeToWaitForEpochMs = -1) {
+function setUp() {
   const clock = { monotonicMs: 0 };
   let hasDialed = false;
   const sids = new Set([1n, 2n, 3n]);
@@ -21,7 +21,6 @@ function setUp(maxTimeToWaitForEpochMs = -1) {
       syncLimit: 5,
       connectDelayMs: 100,
       maxJuteLength: 1 << 20,
-      maxTimeToWaitForEpochMs,
     },
     config: { isParticipant: true, committed: config, lastSeen: config },
     history: {
@@ -49,9 +48,9 @@ function setUp(maxTimeToWaitForEpochMs = -1) {
     hasDialed = false;
   };
   /** Returns the delay before an attempt in which the leader disconnects during the sync. */
-  const failSync = (type: PacketType = PacketType.SNAP, leader = 2n): number => {
+  const failSync = (type: PacketType = PacketType.SNAP, leader = 2n, electionEpoch = 5n): number => {
     const startMs = clock.monotonicMs;
-    follow(leader);
+    follow(leader, electionEpoch);
     awaitDial();
     const { learner } = manager;
     learner?.onConnect();
@@ -60,11 +59,12 @@ function setUp(maxTimeToWaitForEpochMs = -1) {
     learner?.onConnectionLost("closed");
     return clock.monotonicMs - startMs;
   };
-  /** Refuses every connection, and returns the time until the learner gives up. */
-  const refuseConnections = (): number => {
+  /** Refuses every connection, and returns the time until the learner gives up. A proxy accepts it first. */
+  const refuseConnections = (hasProxy = false): number => {
     const startMs = clock.monotonicMs;
     while (manager.learner !== null) {
       awaitDial();
+      if (hasProxy) manager.learner.onConnect();
       manager.learner.onConnectionLost("refused");
     }
     return clock.monotonicMs - startMs;
@@ -75,8 +75,8 @@ function setUp(maxTimeToWaitForEpochMs = -1) {
 }
 
 /** Returns the delays before nine consecutive attempts that fail. */
-function measureRetryDelays(type: PacketType, maxTimeToWaitForEpochMs = -1): number[] {
-  const { failSync } = setUp(maxTimeToWaitForEpochMs);
+function measureRetryDelays(type: PacketType): number[] {
+  const { failSync } = setUp();
   return Array.from({ length: 9 }, () => failSync(type));
 }
 
@@ -86,12 +86,25 @@ describe("LearnerManager", () => {
       expect(measureRetryDelays(PacketType[type])).to.deep.equal([0, 0, 0, ...Array(6).fill(1000)]);
     });
 
-  it("connects before a leader with a short leader.maxTimeToWaitForEpoch gives up", () => {
-    expect(Math.max(...measureRetryDelays(PacketType.SNAP, 300))).to.equal(150);
+  it("connects without a delay to a leader that is elected again", () => {
+    const { failSync } = setUp();
+    const delaysMs = [5n, 5n, 5n, 5n, 6n, 6n].map((round) => failSync(PacketType.SNAP, 2n, round));
+    expect(delaysMs).to.deep.equal([0, 0, 0, 1000, 0, 1000]);
   });
 
-  it("still backs off if leader.maxTimeToWaitForEpoch is 0", () => {
-    expect(measureRetryDelays(PacketType.SNAP, 0).at(-1)).to.equal(50);
+  it("retries for a second after an election if a proxy closes its connections", () => {
+    const { follow, refuseConnections } = setUp();
+    follow(2n);
+    expect(refuseConnections(true)).to.equal(1020);
+    follow(2n);
+    expect(refuseConnections(true)).to.equal(0);
+  });
+
+  it("does not retry through a proxy if the leader has stopped", () => {
+    const { manager, follow, refuseConnections } = setUp();
+    follow(2n);
+    manager.onElectionConnectionLost(2n);
+    expect(refuseConnections(true)).to.equal(0);
   });
 
   it("connects to another leader without a delay, and backs off if that fails too", () => {
@@ -100,7 +113,7 @@ describe("LearnerManager", () => {
     expect(delaysMs).to.deep.equal([0, 0, 0, 1000, 0, 1000]);
   });
 
-  it("returns to the election at once if the leader stops during the backoff", () => {
+  it("ends the backoff if the leader stops", () => {
     const { manager, follow, failSync, refuseConnections } = setUp();
     for (let i = 0; i < 3; i++) failSync();
     follow(2n);
