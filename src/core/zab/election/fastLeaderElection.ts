@@ -549,8 +549,11 @@ export class FastLeaderElection {
     }
     if (this.#isFinalizing) {
       // As in ZooKeeper, a vote that arrives during the finalize wait is ignored unless it carries a better
-      // proposal.
-      if (!this.#isPreferred(notification, this.#proposal)) {
+      // proposal. DIFFERS: in ZooKeeper, a better vote from an earlier round ends the wait too, although it
+      // is not counted. The resends of a voter that cannot receive can then prevent every decision.
+      const { state, electionEpoch } = notification;
+      const isFromEarlierRound = state === PeerState.LOOKING && electionEpoch < this.#logicalClock;
+      if (isFromEarlierRound || !this.#isPreferred(notification, this.#proposal)) {
         this.#deadlineMs = nowMs + this.#options.finalizeWaitMs;
         return;
       }

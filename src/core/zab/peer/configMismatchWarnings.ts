@@ -51,7 +51,8 @@ export class ConfigConflictDetector {
     this.#warn(
       `server ${leader} at ${leaderAddress} keeps rejecting this server (${this.#sid} at ${localAddress}); see the ` +
         `leader's log for the reason. If another server also has ID ${this.#sid}, give one of them a ` +
-        "different myid and its own server.N entry",
+        "different myid and its own server.N entry. If that log shows no connection, check any proxy " +
+        "between the two servers",
     );
   }
 }

@@ -127,6 +127,24 @@ describe("FastLeaderElection after the leader has failed", () => {
   }
   const vote = { leader: 2n, electionEpoch: 2n };
 
+  it("decides despite a better vote from a voter that is stuck in an earlier round", () => {
+    const peer = follow([1n, 2n, 3n]).startElection(1000);
+    peer.receive(1n, vote, 1001);
+    peer.receive(3n, { electionEpoch: 1n }, 1005);
+    peer.election.tick(1205);
+    expect(peer.decisions).to.deep.equal([[PeerState.LEADING, 2n]]);
+  });
+
+  it("lets a better candidate from an earlier round join this round during the finalize wait", () => {
+    const peer = follow([1n, 2n, 3n]).startElection(1000);
+    peer.receive(1n, vote, 1001);
+    peer.receive(3n, { electionEpoch: 1n }, 1190);
+    peer.election.tick(1201);
+    peer.receive(3n, { electionEpoch: 2n }, 1380);
+    peer.election.tick(1580);
+    expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
+  });
+
   it("decides without the finalize wait once all other voters agree", () => {
     const peer = follow([1n, 2n, 3n, 4n, 5n]);
     peer.election.onConnectionLost(3n, 1000);
