@@ -52,6 +52,9 @@ class EarlyVoteBuffer<Vote> {
  */
 const maxLeaderPollIntervalMs = 2000;
 
+/** How long a voter may take to join the current round, after a better vote from an earlier round. */
+const maxRoundJoinMs = 5000;
+
 /** Schedules vote resends, with exponential backoff, while a server receives no notifications. */
 class ResendBackoff {
   readonly #options: ElectionOptions;
@@ -140,6 +143,8 @@ export class FastLeaderElection {
    * voter whose member list omits this server answers every notification.
    */
   readonly #remindedSids = new Set<bigint>();
+  /** When each voter first ended a finalize wait of this election with a vote from an earlier round. */
+  readonly #behindSinceMsBySid = new Map<bigint, number>();
   readonly #backoff: ResendBackoff;
   #isFinalizing = false;
   /** When the election connection to the last elected leader was lost, unless it has voted since. */
@@ -235,6 +240,7 @@ export class FastLeaderElection {
     this.#roundVotes.clear();
     this.#outOfElectionVotes.clear();
     this.#latestLeaderBySid.clear();
+    this.#behindSinceMsBySid.clear();
     this.#hasCountedVote = false;
     // A reconfiguration also closes the election connections, so only a recent loss shows a failure.
     if (this.#leaderLostMs < nowMs - this.#options.finalizeWaitMs) this.#leaderLostMs = -Infinity;
@@ -322,6 +328,7 @@ export class FastLeaderElection {
 
   /** Called when the election connection to server `sid` is lost. */
   onConnectionLost(sid: bigint, nowMs: number): void {
+    this.#behindSinceMsBySid.delete(sid);
     if (sid !== this.#currentVote.leader) return;
     this.#leaderLostMs = nowMs;
     this.#decideIfUnanimous();
@@ -549,11 +556,8 @@ export class FastLeaderElection {
     }
     if (this.#isFinalizing) {
       // As in ZooKeeper, a vote that arrives during the finalize wait is ignored unless it carries a better
-      // proposal. DIFFERS: in ZooKeeper, a better vote from an earlier round ends the wait too, although it
-      // is not counted. The resends of a voter that cannot receive can then prevent every decision.
-      const { state, electionEpoch } = notification;
-      const isFromEarlierRound = state === PeerState.LOOKING && electionEpoch < this.#logicalClock;
-      if (isFromEarlierRound || !this.#isPreferred(notification, this.#proposal)) {
+      // proposal.
+      if (!this.#isPreferred(notification, this.#proposal) || this.#isStuck(sid, notification, nowMs)) {
         this.#deadlineMs = nowMs + this.#options.finalizeWaitMs;
         return;
       }
@@ -570,6 +574,18 @@ export class FastLeaderElection {
         this.#countOutOfElectionVote(sid, notification, notification.state);
         return;
     }
+  }
+
+  /**
+   * Records a better vote during the finalize wait, and returns true if its sender fails to join this round.
+   * DIFFERS: in ZooKeeper, such a vote always ends the wait, although it is not counted. The resends of a
+   * voter that cannot receive can then prevent every decision.
+   */
+  #isStuck(sid: bigint, { state, electionEpoch }: Notification, nowMs: number): boolean {
+    if (state !== PeerState.LOOKING || electionEpoch >= this.#logicalClock) return false;
+    const behindSinceMs = this.#behindSinceMsBySid.get(sid) ?? nowMs;
+    this.#behindSinceMsBySid.set(sid, behindSinceMs);
+    return nowMs - behindSinceMs >= maxRoundJoinMs;
   }
 
   /**

@@ -127,21 +127,30 @@ describe("FastLeaderElection after the leader has failed", () => {
   }
   const vote = { leader: 2n, electionEpoch: 2n };
 
+  /** Starts a finalize wait, into which server 3 sends a better vote from the previous round. */
+  function interruptWait(peer: TestPeer, nowMs: number): void {
+    peer.receive(1n, vote, nowMs);
+    peer.receive(3n, { electionEpoch: 1n }, nowMs + 5);
+    peer.election.tick(nowMs + 205);
+  }
+
   it("decides despite a better vote from a voter that is stuck in an earlier round", () => {
     const peer = follow([1n, 2n, 3n]).startElection(1000);
-    peer.receive(1n, vote, 1001);
-    peer.receive(3n, { electionEpoch: 1n }, 1005);
-    peer.election.tick(1205);
+    for (const nowMs of [1000, 4000]) interruptWait(peer, nowMs);
+    expect(peer.decisions).to.deep.equal([]);
+    interruptWait(peer, 7000);
     expect(peer.decisions).to.deep.equal([[PeerState.LEADING, 2n]]);
   });
 
-  it("lets a better candidate from an earlier round join this round during the finalize wait", () => {
+  it("waits again for a better candidate from an earlier round that has restarted", () => {
     const peer = follow([1n, 2n, 3n]).startElection(1000);
-    peer.receive(1n, vote, 1001);
-    peer.receive(3n, { electionEpoch: 1n }, 1190);
-    peer.election.tick(1201);
-    peer.receive(3n, { electionEpoch: 2n }, 1380);
-    peer.election.tick(1580);
+    peer.receive(1n, vote, 1000);
+    peer.receive(3n, { electionEpoch: 1n }, 1005);
+    peer.election.onConnectionLost(3n, 1010);
+    peer.receive(3n, { electionEpoch: 1n }, 6900);
+    interruptWait(peer, 7000);
+    peer.receive(3n, { electionEpoch: 2n }, 7300);
+    peer.election.tick(7500);
     expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
   });
 
