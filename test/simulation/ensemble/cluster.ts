@@ -10,7 +10,7 @@ import { findSplitBrain } from "./oracles/splitBrain.ts";
 import type { ProcessDeps } from "./processInterfaces.ts";
 import { currentRelease, type Release } from "./release.ts";
 import type { Settings } from "./settings.ts";
-import type { SimulatedNetwork } from "./simulatedNetwork.ts";
+import type { SimulatedNetwork, SimulatedSocket } from "./simulatedNetwork.ts";
 import type { SimulatedProcess } from "./simulatedProcess.ts";
 import type { VirtualTime } from "./virtualTime.ts";
 
@@ -161,6 +161,7 @@ export class Cluster {
       if (lagBytes > settings.bounds.learnerBytesMax) this.#deps.processListener.onSlowLearner();
       closeLearner(handler);
     };
+    rejectWritesAfterClose(process);
     this.#processes.set(sid, process);
     void process.start();
   }
@@ -267,4 +268,25 @@ export function createInitialConfig(
     ...sids.map((sid, index) => [`server.${sid}`, `10.0.0.${sid}:2888:3888${getRoleSuffix(index)}`] as const),
     ...(hasGroups ? fiveServerGroups : []),
   ]);
+}
+
+/**
+ * Makes a sync fail on its next write once the connection is closed, as `PacketSocket.write` does. This wraps
+ * the process so that it also applies to the previous release.
+ */
+function rejectWritesAfterClose(process: SimulatedProcess): void {
+  const beginStream = process.beginStream.bind(process);
+  process.beginStream = (handler) => {
+    const stream = beginStream(handler);
+    if (stream === null) return null;
+    const { socket } = handler.transport as { readonly socket: SimulatedSocket };
+    const closedError = new Error("the connection is closed");
+    return {
+      write: (bytes) => (socket.isClosed ? Promise.reject(closedError) : stream.write(bytes)),
+      end: () => stream.end(),
+      fail: (error) => {
+        if (error !== closedError) stream.fail(error);
+      },
+    };
+  };
 }
