@@ -147,10 +147,12 @@ export class ClientSession {
    * Whether the application may assume that its ephemeral znodes, such as locks, still exist. True if the
    * client is connected and has received data within its read timeout. Always false while the client is
    * paused, because its session may expire unnoticed. Also false in a case that docs/reliability.md excludes:
-   * a watch event has restarted the read timeout of a client that cannot send, and a close cannot arrive.
+   * a watch event has restarted the read timeout of a client that cannot send, and a close cannot arrive
+   * because the link is down or the server's machine has failed.
    */
   get isRelyingOnSession(): boolean {
-    if (this.#wasLastMessageEventWhileMuted && this.downlink.isBlocked) return false;
+    const canCloseArrive = !this.downlink.isBlocked && this.process?.isAlive === true;
+    if (this.#wasLastMessageEventWhileMuted && !canCloseArrive) return false;
     const isOpen = this.state === "connected" && !this.isReadOnly && !this.#isClosing && !this.isPaused;
     return isOpen && this.#deps.time.nowMs < this.#lastReceivedMs + this.#readTimeoutMs;
   }
