@@ -1,4 +1,5 @@
 import { maxHeldRequests } from "../../../../src/core/requests/limits/outstandingAndLargeRequests.ts";
+import { defaultElectionOptions, type ElectionOptions } from "../../../../src/core/zab/election/types.ts";
 import type { SettingSampler } from "../settingSampler.ts";
 
 /** The queue limits of the servers in a run, and the load that its clients generate. */
@@ -47,7 +48,17 @@ const tightBounds: typeof defaultBounds = {
 /**
  * Maximum number of notifications in flight to one server. Matches the capacity of ZooKeeper's receive queue.
  */
-export const maxInFlightNotifications = 100;
+const maxInFlightNotifications = 100;
+
+/**
+ * Scales that limit to a shorter finalize wait. A server that cannot reach the elected leader starts up to
+ * one election per finalize wait, and the votes of all these elections accumulate at a paused server.
+ */
+export function getInFlightNotificationLimit({
+  finalizeWaitMs = defaultElectionOptions.finalizeWaitMs,
+}: ElectionOptions): number {
+  return (maxInFlightNotifications * defaultElectionOptions.finalizeWaitMs) / finalizeWaitMs;
+}
 
 export function sampleBounds(sampler: SettingSampler, serverCount: number): Bounds {
   const bounds = sampler.pick("bounds", "wide", "wide", "tight") === "tight" ? tightBounds : defaultBounds;
