@@ -1,10 +1,11 @@
-// Measures what clients see when the leader of three servers is stopped, killed or frozen, alternating
-// between Zabra and ZooKeeper. Real clients on the two followers send one write at a time, 10 ms apart.
+// Measures what clients see when the leader of an ensemble is stopped, killed or frozen, alternating
+// between Zabra and ZooKeeper. Real clients on the followers send one write at a time, 10 ms apart.
 //
 //   npm run bench:failover -- [--rounds 5] [--warm-up 3] [--servers zabra,apache] [--libraries curator,kazoo]
-//     [--timeout 30000] [--set name=value]... [stop kill freeze]
+//     [--size 3] [--timeout 30000] [--set name=value]... [stop kill freeze]
 //
 // - --libraries also accepts go and node. Both wait for minutes if they reconnect to the frozen server.
+// - --size is the number of voters.
 // - --timeout is the session timeout in ms.
 // - --set adds a setting to zoo.cfg.
 import { rmSync } from "node:fs";
@@ -27,6 +28,7 @@ const { values, positionals } = parseArgs({
     "warm-up": { type: "string", default: "3" },
     servers: { type: "string", default: "zabra,apache" },
     libraries: { type: "string", default: "curator,kazoo" },
+    size: { type: "string", default: "3" },
     timeout: { type: "string", default: "30000" },
     set: { type: "string", multiple: true },
   },
@@ -36,6 +38,8 @@ for (const name of positionals)
 const faults = Object.entries(processFaults).filter(
   ([name]) => positionals.length === 0 || positionals.includes(name),
 );
+const size = Number(values.size);
+if (!Number.isInteger(size) || size < 3) throw new Error(`--size must be 3 or more, not ${values.size}`);
 const settings = parseSettings(values.set);
 const serverNames = values.servers.split(",");
 const writersPerLibrary = 3;
@@ -55,7 +59,8 @@ reportConditionsOnExit();
 
 const candidates = [];
 for (const name of serverNames) {
-  const ensemble = await Ensemble.create([name, name, name], { profile: "plain", settings });
+  const members = Array.from({ length: size }, () => name);
+  const ensemble = await Ensemble.create(members, { profile: "plain", settings });
   await ensemble.start();
   candidates.push({ name, ensemble, driver: new FailoverDriver(ensemble, pool, writersPerLibrary) });
 }
@@ -80,7 +85,7 @@ for (let round = 0; round < Number(values.rounds); round++) {
     }
   process.stderr.write(`round ${round + 1} done\n`);
 }
-results.print(`leader failure, ${2 * writersPerLibrary * pool.libraries.length} clients`, true);
+results.print(`leader failure, ${(size - 1) * writersPerLibrary * pool.libraries.length} clients`, true);
 for (const { ensemble } of candidates) await ensemble.destroy();
 rmSync(dir, { recursive: true });
 process.exit(0);
