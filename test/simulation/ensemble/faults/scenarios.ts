@@ -181,7 +181,7 @@ export function abandonConnections(cluster: Cluster, clients: readonly Simulated
   const failLeader = (): void => cluster.killAndRestart(cluster.getLeaderSid(), 600);
   // Only a long session waits for the whole election.
   for (const { session } of clients)
-    if (random.chance(0.5)) session.replace(cluster.settings.server.maxSessionTimeoutMs, learnerSid);
+    if (random.chance(0.8)) session.replace(cluster.settings.server.maxSessionTimeoutMs, learnerSid);
     else session.reconnect(0, learnerSid);
   cluster.schedule(clientStepMs, () => {
     // A learner that misses an election also misses the moves that follow it.
@@ -190,25 +190,33 @@ export function abandonConnections(cluster: Cluster, clients: readonly Simulated
     if (isLate) {
       failLeader();
       cluster.isolate([learnerSid], moveMs + 2 * clientStepMs);
-    } else if (random.chance(0.6)) {
+    } else if (random.chance(0.8)) {
       cluster.partition([learnerSid], [leaderSid], 1000);
-      if (random.chance(0.5)) cluster.partition([leaderSid], [learnerSid], 1000);
+      if (random.chance(0.7)) cluster.partition([leaderSid], [learnerSid], 1000);
     }
+    const failureMs = moveMs + 2 * clientStepMs + random.nextInt(200);
     for (const client of clients) {
-      const stall = (): void => client.session.stallConnection(500 + random.nextInt(2500));
+      // A write that arrives during the election is ahead of the client's next request.
+      const stallMs = random.chance(0.7) ? failureMs : 500 + random.nextInt(2500);
+      const stall = (): void => client.session.stallConnection(stallMs);
       const areWritesDelayed = random.chance(0.5);
       if (areWritesDelayed) stall();
       client.repeat("set", 1);
+      // A write from the new connection would reveal the move to the learner.
+      if (random.chance(0.7)) client.idle(failureMs + 500);
       cluster.schedule(moveMs, () => {
         if (!areWritesDelayed) stall();
-        client.session.reconnect(0, random.shuffle(cluster.getSidsExcept(learnerSid)).at(0));
+        // A connection that outlives the election would claim the session before the abandoned one.
+        const otherSid = random.shuffle(cluster.getSidsExcept(learnerSid)).at(0);
+        client.session.reconnect(0, random.chance(0.5) ? cluster.getLeaderSid() : otherSid);
         cluster.schedule(clientStepMs, () => client.repeat("get", 1));
       });
     }
     if (random.chance(0.8))
-      cluster.schedule(moveMs + 2 * clientStepMs + random.nextInt(200), () => {
+      cluster.schedule(failureMs, () => {
         failLeader();
-        cluster.getProcess(learnerSid)?.dropConnections();
+        const noticingSids = random.chance(0.7) ? cluster.sids : [learnerSid];
+        for (const sid of noticingSids) cluster.getProcess(sid)?.dropConnections();
       });
   });
 }
