@@ -60,6 +60,28 @@ export const keyboardScenarios: readonly Scenario[] = [
     },
   },
   {
+    title: "reopens a dialog before the browser has reported that it closed",
+    async run(context) {
+      const { page, zk } = context;
+      await zk.create("/reopen", "x");
+      await visit(context, "tree/reopen");
+      await waitForData(page, "x");
+      await page.getByRole("button", { name: "New child" }).press("Enter");
+      await page.getByRole("button", { name: "Cancel" }).evaluate(async (cancelButton) => {
+        const { ownerDocument } = cancelButton;
+        cancelButton.click();
+        // Let the page render, as it does between two key presses. `close` is fired in a later task.
+        for (let i = 0; i < 10; i++) await Promise.resolve();
+        ownerDocument.activeElement.click();
+        for (let i = 0; i < 3; i++)
+          await new Promise((resolve) => ownerDocument.defaultView.requestAnimationFrame(resolve));
+      });
+      await page.keyboard.type("child");
+      await page.keyboard.press("Enter");
+      await waitForFocus(page, "child");
+    },
+  },
+  {
     title: "returns focus to the login button after logging in and out",
     async run(context) {
       const { page } = context;

@@ -106,30 +106,35 @@ export function Dialog({
 }: DialogProps): JSX.Element {
   const dialogRef = useRef<HTMLDialogElement>(null);
   const submission = useSubmission();
+  // Closing restores focus at once, but the browser fires `close` later. `onClose` cannot wait for the event,
+  // because the user may have pressed the button that opens the dialog again by then.
+  const close = (dialog = dialogRef.current): void => {
+    dialog?.close();
+    onClose();
+  };
   useLayoutEffect(() => {
     const dialog = dialogRef.current;
     dialog?.showModal();
-    return () => {
-      // Close the dialog to restore focus. Call `onClose` directly, because a dialog that has been removed
-      // from the DOM does not fire `close`.
-      dialog?.close();
-      onClose();
-    };
+    return () => close(dialog);
   }, []);
   const handleSubmit = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
     void submission.run(async () => {
       await onSubmit(new FormData(event.currentTarget), submission);
-      dialogRef.current?.close();
+      if (dialogRef.current !== null) close();
       onDone?.();
     });
   };
   const handleCancel = (event: Event): void => {
     event.preventDefault();
-    if (submission.cancel()) dialogRef.current?.close();
+    if (submission.cancel()) close();
+  };
+  // Browsers always close a dialog on a second Escape. An unmounted dialog's event must not close a new one.
+  const handleClose = (): void => {
+    if (dialogRef.current !== null) onClose();
   };
   return (
-    <dialog class="dialog" ref={dialogRef} aria-label={title} onCancel={handleCancel} onClose={onClose}>
+    <dialog class="dialog" ref={dialogRef} aria-label={title} onCancel={handleCancel} onClose={handleClose}>
       <form onSubmit={handleSubmit}>
         <h2>{title}</h2>
         {children}
