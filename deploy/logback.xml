@@ -1,6 +1,6 @@
 <!--
-  /conf/logback.xml of the image. The log always goes to standard output. For a file in /logs as well, change
-  ref="CONSOLE" to ref="ROLLINGFILE", or mount your own file over this one.
+  /conf/logback.xml of the image. The log goes to standard output. For a file in /logs as well, add an
+  appender-ref for ROLLINGFILE to the root logger, or mount your own file over this one.
 -->
 <configuration>
   <appender name="CONSOLE" class="ch.qos.logback.core.ConsoleAppender" />

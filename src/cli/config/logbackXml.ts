@@ -45,7 +45,10 @@ export function applyLogback(loadedConfig: LoadedConfig, environment: Environmen
   };
   let { log, audit } = config;
   const logFile = log.file === null ? resolveLogFile("log.file", logbackConfig?.log) : null;
-  if (logFile !== null) log = { ...log, file: logFile, level: logbackConfig?.log.level ?? null };
+  if (logFile !== null) {
+    const { level = null, consoleLevel } = logbackConfig?.log ?? {};
+    log = { ...log, file: logFile, level, ...(consoleLevel && { consoleLevel }) };
+  }
   const appender =
     audit.enabled && audit.file === null ? resolveLogFile("audit.file", logbackConfig?.audit) : null;
   if (appender !== null) audit = { ...audit, file: appender.path, appender };
@@ -348,6 +351,8 @@ export interface LogbackTarget {
    */
   readonly file: RotatingFileConfig | string | null;
   readonly level: LogLevel | null;
+  /** The lowest level that a console appender beside the file appender accepts. */
+  readonly consoleLevel?: LogLevel | undefined;
   /** Warnings about logback features that are configured for this log but not supported by Zabra. */
   readonly warnings: readonly string[];
 }
@@ -502,10 +507,11 @@ class LogbackReader {
     const nonAdditiveIndex = loggers.findIndex(
       (logger) => this.#getAttribute(logger, "additivity") === "false",
     );
-    const [selectedAppender, ...unusedAppenders] = this.#getFileAppenders(
+    const { fileAppenders, consoleAppenders } = this.#getAppenders(
       nonAdditiveIndex === -1 ? loggers : loggers.slice(0, nonAdditiveIndex + 1),
       warn,
-    )
+    );
+    const [selectedAppender, ...unusedAppenders] = fileAppenders
       .map((appender) => ({ appender, rank: this.#getFilterRank(appender) }))
       .sort((a, b) => a.rank - b.rank);
     if (selectedAppender === undefined) return { file: null, level, warnings };
@@ -525,7 +531,9 @@ class LogbackReader {
     if (LOG_LEVELS.indexOf(threshold) > rank)
       warn(`appender ${selectedName}: ignoring the threshold ${threshold}; set the level on <root> instead`);
     const file = readFileAppender(selectedAppender.appender, (text) => this.#expand(text), warn);
-    return { file, level: level === null ? null : LOG_LEVELS[rank], warnings };
+    const consoleRanks = consoleAppenders.map((appender) => this.#getFilterRank(appender));
+    const consoleLevel = LOG_LEVELS.find((_, index) => consoleRanks.includes(index));
+    return { file, level: level === null ? null : LOG_LEVELS[rank], consoleLevel, warnings };
   }
 
   #getLevel(logger: XmlElement, warn: (text: string) => void): LogLevel | null {
@@ -549,9 +557,13 @@ class LogbackReader {
     return LOG_LEVELS.indexOf(parseLogLevel(this.#expand(text.trim())) ?? "trace");
   }
 
-  /** Returns the loggers' file appenders, including those wrapped in an AsyncAppender. */
-  #getFileAppenders(loggers: readonly XmlElement[], warn: (text: string) => void): XmlElement[] {
-    const appenders: XmlElement[] = [];
+  /** Returns the loggers' appenders, including those wrapped in an AsyncAppender. */
+  #getAppenders(
+    loggers: readonly XmlElement[],
+    warn: (text: string) => void,
+  ): Record<"fileAppenders" | "consoleAppenders", XmlElement[]> {
+    const fileAppenders: XmlElement[] = [];
+    const consoleAppenders: XmlElement[] = [];
     const getAppenderRefs = ({ children }: XmlElement): string[] =>
       children.filter(({ name }) => name === "appender-ref").map((ref) => this.#getAttribute(ref, "ref"));
     const names = new Set(loggers.flatMap(getAppenderRefs));
@@ -559,14 +571,14 @@ class LogbackReader {
       const appender = this.#appenders.get(name);
       const className = appender === undefined ? "" : this.#getAttribute(appender, "class");
       if (appender === undefined) warn(`appender ${name} is not defined`);
-      else if (className.endsWith("FileAppender")) appenders.push(appender);
+      else if (className.endsWith("FileAppender")) fileAppenders.push(appender);
+      else if (className.endsWith("ConsoleAppender")) consoleAppenders.push(appender);
       else if (className.endsWith("AsyncAppender")) {
         for (const innerName of getAppenderRefs(appender)) names.add(innerName);
         if (this.#getFilterRank(appender) > 0) warn(`appender ${name}: ignoring its filter`);
-      } else if (!className.endsWith("ConsoleAppender"))
-        warn(`ignoring appender ${name}: class ${className} is not supported`);
+      } else warn(`ignoring appender ${name}: class ${className} is not supported`);
     }
-    return appenders;
+    return { fileAppenders, consoleAppenders };
   }
 
   #getAttribute({ attributes }: XmlElement, name: string): string {

@@ -66,6 +66,7 @@ export async function serve(
       level: resolveLogLevel(command.options.logLevel, loadedConfig),
       format: resolveLogFormat(command.options.logFormat, loadedConfig),
       file: loadedConfig.config.log.file,
+      consoleLevel: loadedConfig.config.log.consoleLevel,
     };
     if (logOptions.file) checkWritable("log.file", logOptions.file.path);
     if (!isReadOnly && loadedConfig.config.source.file !== null) {

@@ -12,6 +12,8 @@ export interface LogConfig {
   readonly file: RotatingFileConfig | null;
   /** The log level from logback.xml, or null if the log file is not configured by logback.xml. */
   readonly level: LogLevel | null;
+  /** The lowest level that also goes to standard output, if logback.xml has a console and a file appender. */
+  readonly consoleLevel?: LogLevel;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { fstatSync } from "node:fs";
 import { resolve } from "node:path";
 import { isatty } from "node:tty";
-import type { LogLevel } from "./levels.ts";
+import { LOG_LEVELS, type LogLevel } from "./levels.ts";
 import { formatLogLine, type LogFormat } from "./lineFormat.ts";
 import { apacheLogPattern, createPatternLayout } from "./logbackPattern.ts";
 import { createLog, formatDroppedLinesMessage, type Log } from "./logger.ts";
@@ -15,12 +15,14 @@ export interface ProcessLogOptions {
   readonly format?: LogFormat | null;
   /** The log file. If null, all lines go to standard output. */
   readonly file?: RotatingFileConfig | null;
+  /** The lowest level that goes to standard output as well as to the log file after startup. */
+  readonly consoleLevel?: LogLevel | undefined;
 }
 
 /** The logger of the server process. */
 export interface ProcessLog {
   readonly log: Log;
-  /** Called once the server is serving. If a log file is configured, later lines go only to that file. */
+  /** Called once the server is serving. If a log file is configured, `consoleLevel` then takes effect. */
   onStarted(): void;
 }
 
@@ -32,7 +34,12 @@ type Layout = (line: string) => string;
  * standard output, because service managers and startup scripts display them. Throws ZabraError if the file
  * is not writable.
  */
-export function createProcessLog({ level, format = null, file = null }: ProcessLogOptions): ProcessLog {
+export function createProcessLog({
+  level,
+  format = null,
+  file = null,
+  consoleLevel = "fatal",
+}: ProcessLogOptions): ProcessLog {
   restoreBlockingMode();
   const isTerminal = isatty(1);
   let shouldWriteToStdout = true;
@@ -48,14 +55,17 @@ export function createProcessLog({ level, format = null, file = null }: ProcessL
   const logFile = file === null ? null : openLogFile(file, onError);
   const fileLayout =
     (format === null ? toRotationOptions(file).layout : undefined) ?? createLayout(format ?? "json", false);
+  const consoleLevels = LOG_LEVELS.slice(LOG_LEVELS.indexOf(consoleLevel));
+  const consolePrefixes = ["fatal", ...consoleLevels].map((name) => `{"level":"${name}"`);
   const write = (line: string): void => {
     logFile?.write(fileLayout(line));
-    if (shouldWriteToStdout || line.startsWith('{"level":"fatal"')) output.write(outputLayout(line));
+    if (shouldWriteToStdout || consolePrefixes.some((prefix) => line.startsWith(prefix)))
+      output.write(outputLayout(line));
   };
   const log = createLog({ level, terminal: false, destination: { write } });
   const onStarted = (): void => {
     if (file === null) return;
-    log.info(`further log output goes to ${resolve(file.path)}`);
+    if (!consoleLevels.includes("info")) log.info(`further log output goes to ${resolve(file.path)}`);
     shouldWriteToStdout = false;
   };
   return { log, onStarted };

@@ -84,6 +84,7 @@ describe("logback.xml support", () => {
       },
       // The appender's INFO threshold overrides the root logger's DEBUG level.
       level: "info",
+      consoleLevel: "trace",
     });
     expect(loadResult.config.audit.file).to.equal(null);
     expect(getLogNotices(loadResult)).to.deep.equal([
@@ -95,6 +96,15 @@ describe("logback.xml support", () => {
     const { audit } = load(logbackXml, ["audit.enable=true"]).config;
     expect(audit).to.deep.include({ enabled: true, file: join(logDir, "audit.log") });
     expect(audit.appender).to.include({ maxFileBytes: 10 * 1024 * 1024, rotatedPattern: null });
+  });
+
+  it("keeps logging to standard output if the logger also has a console appender", () => {
+    const getConsoleLevel = (xml: string): string | undefined => load(xml).config.log.consoleLevel;
+    const filter =
+      '<filter class="ch.qos.logback.classic.filter.ThresholdFilter"><level>WARN</level></filter>';
+    expect(getConsoleLevel(logbackXml)).to.equal("trace");
+    expect(getConsoleLevel(logbackXml.replace('ConsoleAppender">', `$&${filter}`))).to.equal("warn");
+    expect(getConsoleLevel(logbackXml.replace('<appender-ref ref="CONSOLE" />', ""))).to.equal(undefined);
   });
 
   it("gives the log settings in zoo.cfg precedence over logback.xml", () => {

@@ -119,4 +119,24 @@ describe("createProcessLog", function () {
       `INFO ready\nINFO further log output goes to ${path}\nINFO hidden\nERROR the end\n`,
     );
   });
+
+  for (const [consoleLevel, expected] of [
+    ["info", ["info", "warn", "fatal"]],
+    ["warn", ["further", "warn", "fatal"]],
+    ["silent", ["further", "fatal"]],
+  ] as const)
+    it(`writes to stdout beside the log file if the console level is ${consoleLevel}`, () => {
+      const path = join(dir, "server.log");
+      const file = { path, pattern: "%m%n", maxFileBytes: null, maxRotatedFiles: null, rotatedPattern: null };
+      const script = `
+        import { createProcessLog } from ${JSON.stringify(moduleUrl)};
+        const { log, onStarted } = createProcessLog(${JSON.stringify({ level: "debug", file, consoleLevel })});
+        onStarted();
+        for (const level of ["debug", "info", "warn", "fatal"]) log[level](level);
+        process.exit(7);`;
+      const args = ["--import", "tsx", "--input-type=module", "--eval", script];
+      const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
+      expect(stdout.match(/(?<="msg":")\w+/g)).to.deep.equal(expected);
+      expect(readFileSync(path, "utf8")).to.match(/debug\ninfo\nwarn\nfatal\n$/);
+    });
 });
