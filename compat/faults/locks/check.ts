@@ -58,6 +58,8 @@ interface Scenario {
   readonly holder: "leader" | "follower" | "observer";
   readonly voters?: number;
   readonly settings?: Readonly<Record<string, string>>;
+  /** Overrides `--timeout`. */
+  readonly sessionTimeoutMs?: number;
   /** Expected outcome for the lock holders. If unset, the holders are expected to lose their locks. */
   readonly outcome?: "reconnected" | "undisturbed";
   run(roles: EnsembleRoles): Promise<void> | void;
@@ -105,7 +107,18 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       await roles.holder.pause(Number(values.timeout) * 0.3);
     },
   },
-  election: { holder: "follower", outcome: "reconnected", run: ({ leader }) => leader.kill() },
+  election: {
+    holder: "follower",
+    sessionTimeoutMs: 10_000,
+    outcome: "undisturbed",
+    run: ({ leader }) => leader.kill(),
+  },
+  electionWithDisconnects: {
+    holder: "follower",
+    settings: { "zabra.keepConnections": "false" },
+    outcome: "reconnected",
+    run: ({ leader }) => leader.kill(),
+  },
   busy: {
     holder: "follower",
     outcome: "undisturbed",
@@ -168,6 +181,7 @@ function verifyOutcome(client: LockClient, { outcome }: Scenario): string {
 async function runScenario(name: string, scenario: Scenario): Promise<void> {
   const ensemble = await createEnsemble(name, scenario);
   const clients: LockClient[] = [];
+  const { sessionTimeoutMs = Number(values.timeout) } = scenario;
   try {
     const roles = await startEnsemble(ensemble, scenario);
     const addresses = [roles.holder, name === "observerMaster" ? roles.leader : ensemble.members[1]].map(
@@ -175,13 +189,13 @@ async function runScenario(name: string, scenario: Scenario): Promise<void> {
     );
     for (const [library, command] of holderCommands)
       for (const activity of ["idles", "reads"]) {
-        const args = [...addresses, `/${library}-${activity}`, values.timeout, activity];
+        const args = [...addresses, `/${library}-${activity}`, String(sessionTimeoutMs), activity];
         const client = new LockClient(`${library} (${activity})`, [...command, ...args]);
         clients.push(client);
         await waitUntil(`${client.name} holds its lock`, () => client.getEventTime("ready") !== undefined);
       }
     await scenario.run(roles);
-    if (scenario.outcome !== undefined) await sleep(Number(values.timeout) + 3000);
+    if (scenario.outcome !== undefined) await sleep(sessionTimeoutMs + 3000);
     else
       await waitUntil("the contenders acquire all locks", () =>
         clients.every((client) => client.getEventTime("taken") !== undefined),
