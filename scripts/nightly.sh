@@ -132,6 +132,7 @@ is_selected ensemble && run_check npx tsx compat/faults/ensemble/multiAddress.ts
 # The background checks compete for CPU, so the members may need more than 5 s.
 is_selected ensemble && run_check npx tsx compat/faults/ensemble/addressChanges.ts --lag 6000 --most 10000
 is_selected ensemble && run_check npx tsx compat/faults/ensemble/scale.ts
+is_selected ensemble && .ci/tools bwrap=bubblewrap
 is_selected ensemble && run_check npx tsx compat/deployments/deploy/scaling.ts --all
 is_selected ensemble && run_check npx tsx compat/deployments/manual/membership.ts
 is_selected ensemble && run_check npm run --silent compat:stalls

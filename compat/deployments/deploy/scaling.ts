@@ -16,6 +16,7 @@ import { parseArgs } from "node:util";
 import { connect, NoAuthError } from "../../../src/client/node/nodeClient.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
 import { enterNamespace } from "../../harness/networkNamespaces.ts";
+import { getSkipReason, skipIfNeeded } from "../containers/commands.ts";
 import { ensureKubernetesTools } from "./image.ts";
 import type { Pod } from "./pod.ts";
 import { killTargets, scheduleKill, type KillOptions } from "./scalingFaults.ts";
@@ -26,6 +27,7 @@ const { values } = parseArgs({
   options: { all: { type: "boolean" }, only: { type: "string", default: "" } },
 });
 
+skipIfNeeded(getSkipReason("bwrap", "unshare", "ip"));
 // Downloads need the real network.
 ensureKubernetesTools();
 enterNamespace();
