@@ -1,5 +1,6 @@
 import type { ClientConnection } from "../../../src/core/requests/clients/clientConnection.ts";
 import { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
+import { ClientTransport } from "../../simulation/ensemble/clients/transport.ts";
 import { SimulatedConfigFiles } from "../../simulation/ensemble/configFiles.ts";
 import { BoundsChecker } from "../../simulation/ensemble/oracles/bounds.ts";
 import { noopProcessListener, type ProcessDeps } from "../../simulation/ensemble/processInterfaces.ts";
@@ -127,6 +128,10 @@ export class VirtualEnsemble implements ProcessDeps {
 
   onClientClose(connection: ClientConnection): void {
     this.clientEndpoints.get(connection)?.onClose();
+  }
+
+  onUnread(connection: ClientConnection, frames: readonly Uint8Array[]): void {
+    ClientTransport.find(connection)?.unread(frames);
   }
 
   reportViolation(message: string): void {

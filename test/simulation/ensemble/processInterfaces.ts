@@ -90,7 +90,7 @@ export interface ProcessDeps {
   sendToClient(connection: ClientConnection, bytes: Uint8Array): void;
   onClientClose(connection: ClientConnection): void;
   /** Called when a connection is passed to the next role with unanswered requests. */
-  onUnread?(connection: ClientConnection, frames: readonly Uint8Array[]): void;
+  onUnread(connection: ClientConnection, frames: readonly Uint8Array[]): void;
 }
 
 export interface ProcessOptions {
