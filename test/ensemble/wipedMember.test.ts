@@ -4,6 +4,7 @@ import { expect } from "chai";
 import { logHeaderBytes } from "../../src/core/storage/logFormat.ts";
 import { connectClient } from "../client/nodeClient.ts";
 import { sendHttpRequest } from "../harness/httpClient.ts";
+import { waitFor } from "../harness/poll.ts";
 import { TestEnsemble, waitForServing, waitForSync, type TestMember } from "./testEnsemble.ts";
 
 const abstentionPattern = /is empty or has lost data, so it does not vote/;
@@ -96,10 +97,18 @@ describe("a member that has lost its disk", function () {
       await wipeData();
       await startMembers(wipedMember);
       await wipedMember.stop();
+      // Until the lagging member has answered, the message names it as well.
       expect(await startWithoutLeader())
         .to.match(abstentionPattern)
-        .and.include(`only on server ${leader.sid}.`);
-      expect((await sendHttpRequest(wipedMember.adminPort, "/readyz")).body).to.match(abstentionPattern);
+        .and.match(new RegExp(`only on server (\\d or )?${leader.sid}\\b`));
+      const readHealth = async (): Promise<string> =>
+        (await sendHttpRequest(wipedMember.adminPort, "/readyz")).body;
+      await waitFor(
+        "/readyz names only the leader",
+        async () => (await readHealth()).includes(`only on server ${leader.sid}.`),
+        { timeoutMs: 30_000, intervalMs: 20 },
+      );
+      expect(await readHealth()).to.match(abstentionPattern);
       await Promise.all([...ensemble.members.map(waitForServing), startMembers(leader)]);
       for (const member of ensemble.members) expect(await hasAcknowledgedWrite(member)).to.equal(true);
     });
