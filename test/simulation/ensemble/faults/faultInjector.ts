@@ -72,6 +72,8 @@ class TargetedFaultInjector {
     this.#triggers = this.#triggers.filter((candidate) => candidate !== trigger);
     cluster.reporter.recordCase(`faults injected in state ${state}`);
     const faultNames = Object.keys(this.#faults);
+    // A learner hardly ever synchronizes during a reconfiguration by chance, so make that half of the faults.
+    if (state === "reconfigPending") faultNames.push(...faultNames.map(() => "resyncWithoutQuorum"));
     for (let count = 1 + random.nextInt(3); count > 0; count--) {
       const name = faultNames[random.nextInt(faultNames.length)];
       // Inject immediately or within about two round trips. A round trip, including the disk write, takes
