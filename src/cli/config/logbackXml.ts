@@ -52,6 +52,8 @@ export function applyLogback(loadedConfig: LoadedConfig, environment: Environmen
   const appender =
     audit.enabled && audit.file === null ? resolveLogFile("audit.file", logbackConfig?.audit) : null;
   if (appender !== null) audit = { ...audit, file: appender.path, appender };
+  if (appender !== null && logbackConfig?.audit.consoleLevel !== undefined)
+    notices.warn(`${path}: the audit log goes only to its file, and not to a console appender`);
   const ignoredConfigPath =
     path === null
       ? findFileInConfigDir(context, "log4j.properties")
@@ -531,9 +533,20 @@ class LogbackReader {
     if (LOG_LEVELS.indexOf(threshold) > rank)
       warn(`appender ${selectedName}: ignoring the threshold ${threshold}; set the level on <root> instead`);
     const file = readFileAppender(selectedAppender.appender, (text) => this.#expand(text), warn);
-    const consoleRanks = consoleAppenders.map((appender) => this.#getFilterRank(appender));
+    const consoleRanks = consoleAppenders.map((appender) => this.#getConsoleRank(appender, warn));
     const consoleLevel = LOG_LEVELS.find((_, index) => consoleRanks.includes(index));
     return { file, level: level === null ? null : LOG_LEVELS[rank], consoleLevel, warnings };
+  }
+
+  /** Returns the LOG_LEVELS index from which a console appender receives lines. */
+  #getConsoleRank(appender: XmlElement, warn: (text: string) => void): number {
+    const label = `appender ${this.#getAttribute(appender, "name")}`;
+    const target = appender.children.find(({ name }) => name === "target")?.text ?? "";
+    if (/err/i.test(this.#expand(target))) warn(`${label}: ignoring its target; using standard output`);
+    const rank = this.#getFilterRank(appender);
+    if (rank < LOG_LEVELS.length) return rank;
+    warn(`${label}: ignoring its filter`);
+    return 0;
   }
 
   #getLevel(logger: XmlElement, warn: (text: string) => void): LogLevel | null {

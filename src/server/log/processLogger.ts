@@ -50,7 +50,7 @@ export function createProcessLog({
     log.error(text);
     shouldWriteToStdout = wasWritingToStdout;
   };
-  const output = openStdout(onError);
+  const output = openStdout(onError, file !== null);
   const outputLayout = createLayout(format ?? (isTerminal ? "text" : "json"), isTerminal);
   const logFile = file === null ? null : openLogFile(file, onError);
   const fileLayout =
@@ -77,12 +77,13 @@ function createLayout(format: LogFormat, isTerminal: boolean): Layout {
   return format === "apache" ? (createPatternLayout(apacheLogPattern) ?? passThrough) : passThrough;
 }
 
-function openStdout(onError: (text: string) => void): LogDestination {
+function openStdout(onError: (text: string) => void, hasLogFile: boolean): LogDestination {
   // Use the thread pool for files and on Windows, where non-blocking writes are unavailable.
   if (process.platform === "win32" || fstatSync(1).isFile())
     return new LogFile(1, { name: "standard output", onError });
   const output = getStdoutPipe(true);
-  output.onLinesDropped = (count) => onError(formatDroppedLinesMessage(count));
+  const suffix = hasLogFile ? "; they were dropped from standard output, not from the log file" : "";
+  output.onLinesDropped = (count) => onError(`${formatDroppedLinesMessage(count)}${suffix}`);
   return output;
 }
 

@@ -107,6 +107,20 @@ describe("logback.xml support", () => {
     expect(getConsoleLevel(logbackXml.replace('<appender-ref ref="CONSOLE" />', ""))).to.equal(undefined);
   });
 
+  it("warns about the parts of a console appender that it ignores", () => {
+    const body = '<target>System.err</target><filter class="ch.qos.logback.classic.filter.LevelFilter"/>';
+    const { config, warnings } = load(logbackXml.replace('ConsoleAppender">', `$&${body}`));
+    expect(config.log.consoleLevel).to.equal("trace");
+    expect(warnings.join()).to.include("CONSOLE: ignoring its filter").and.include("ignoring its target");
+    const getAuditWarnings = (xml: string): string => load(xml, ["audit.enable=true"]).warnings.join();
+    expect(getAuditWarnings(logbackXml)).not.to.include("console appender");
+    expect(
+      getAuditWarnings(
+        logbackXml.replace('<appender-ref ref="RFAAUDIT" />', '$&<appender-ref ref="CONSOLE" />'),
+      ),
+    ).to.include("not to a console appender");
+  });
+
   it("gives the log settings in zoo.cfg precedence over logback.xml", () => {
     const { config } = load(logbackXml, [
       "audit.enable=true",

@@ -4,6 +4,7 @@ import { closeSync, constants, mkdtempSync, openSync, readFileSync, readSync, rm
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { waitFor } from "../../../harness/poll.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 
 const moduleUrl = new URL("../../../../src/server/log/processLogger.ts", import.meta.url).href;
@@ -118,6 +119,27 @@ describe("createProcessLog", function () {
     expect(readFileSync(path, "utf8")).to.equal(
       `INFO ready\nINFO further log output goes to ${path}\nINFO hidden\nERROR the end\n`,
     );
+  });
+
+  it("says that lines were dropped only from standard output if there is a log file", async () => {
+    const path = join(dir, "server.log");
+    const file = { path, pattern: "%m%n", maxFileBytes: null, maxRotatedFiles: null, rotatedPattern: null };
+    const script = `
+      import { createProcessLog } from ${JSON.stringify(moduleUrl)};
+      const { log } = createProcessLog(${JSON.stringify({ level: "info", file, consoleLevel: "info" })});
+      for (let i = 0; i < 1000; i++) log.info("x".repeat(10_000));
+      console.error("written");
+      setInterval(() => log.info("alive"), 20);`;
+    const child = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "--eval", script]);
+    try {
+      await once(child.stderr, "data");
+      child.stdout.resume();
+      const findReport = () => /\d+ lines are missing.*\n/.exec(readFileSync(path, "utf8"))?.[0];
+      const report = await waitFor("the report", findReport, { timeoutMs: Infinity, intervalMs: 50 });
+      expect(report).to.include("dropped from standard output, not from the log file");
+    } finally {
+      child.kill("SIGKILL");
+    }
   });
 
   for (const [consoleLevel, expected] of [
