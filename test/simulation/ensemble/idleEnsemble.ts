@@ -78,6 +78,7 @@ export class IdleEnsemble {
       onProcessExit: (sid, error) => this.onProcessExit(sid, error),
       sendToClient: () => undefined,
       onClientClose: () => undefined,
+      onUnread: () => fail("an idle ensemble has no client requests"),
     };
   }
 
