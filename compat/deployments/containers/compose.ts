@@ -4,7 +4,7 @@
 //   npx tsx compat/deployments/containers/compose.ts
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { repoRoot } from "../../harness/paths.ts";
@@ -62,6 +62,23 @@ await check("the Compose example starts three members", async () => {
   const command = selectCommands(findShellExample("docs/deploying.md", "docker compose"), "docker compose ");
   await run(["sh", "-c", command.replace("docker compose", "docker-compose")], { env, cwd: repoRoot });
   await runWhileWriting(async () => {});
+  await expectMembers(3);
+});
+
+await check("the migration guide's commands recreate one member while the others keep running", async () => {
+  const readId = async (id: number): Promise<string> => runCompose("ps", "--quiet", `zoo${id}`);
+  const [firstId, secondId] = [await readId(1), await readId(2)];
+  const overrideFile = join(tempDir, "override.yaml");
+  await podman("tag", "zabra", "zabra:next");
+  writeFileSync(overrideFile, `services: { zoo1: { image: "zabra:next" }, zoo2: { image: "zabra:next" } }\n`);
+  const script = findShellExample("docs/migrating.md", "docker compose").replaceAll(
+    "docker compose",
+    "docker-compose",
+  );
+  const composeFiles = `${join(deployDir, "compose.yaml")}:${overrideFile}`;
+  await runWhileWriting(() => run(["sh", "-ec", script], { env: { ...env, COMPOSE_FILE: composeFiles } }));
+  assert.notEqual(await readId(1), firstId);
+  assert.equal(await readId(2), secondId);
   await expectMembers(3);
 });
 

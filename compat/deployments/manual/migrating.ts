@@ -21,7 +21,7 @@ import { withTimeout } from "../../harness/load.ts";
 import { getLauncher, repoRoot, zabraBin } from "../../harness/paths.ts";
 import { superUserSettings } from "../../harness/server.ts";
 import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
-import { readCodeBlocks, readShellBlocksBySection } from "./commands.ts";
+import { findShellExample, readCodeBlocks, readShellBlocksBySection } from "./commands.ts";
 import { runScript } from "./shell.ts";
 
 const guidePath = "docs/migrating.md";
@@ -46,6 +46,8 @@ printf %s $! >"$home/data/zookeeper_server.pid"
 const blocksBySection = readShellBlocksBySection(guidePath);
 /** The blocks that have not run yet. The check fails if any remain at the end. */
 const pendingBlocks = new Set([...blocksBySection.values()].flat());
+// ../containers/compose.ts runs this block, which needs a container engine.
+pendingBlocks.delete(findShellExample(guidePath, "docker compose"));
 
 function getBlocks(heading: string): string[] {
   const blocks = blocksBySection.get(heading) ?? [];
