@@ -4,7 +4,7 @@ import { readSyncsFromZabra } from "./syncs.ts";
 
 /**
  * Matches the messages that ZooKeeper and Zabra log when the tree digest differs from the digest in a
- * transaction log or snapshot. Zabra's messages are the ones that docs/logging.md lists for operators.
+ * transaction log or snapshot. Zabra's messages are the ones that docs/reference/log-messages.md lists.
  */
 const mismatchPattern = /digests are not matching|digest mismatch|tree digest differs/i;
 

@@ -106,7 +106,7 @@ ${formatTable(
 )}
 
 The states are ${formatCodeList(observerStates)}.
-See [Observing](../observing.md) for what they mean.
+See the [observer reference](observer.md#status-lines) for what they mean.
 
 All other lines have an \`event\` field:
 

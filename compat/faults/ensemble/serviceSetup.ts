@@ -103,7 +103,7 @@ export class ServiceSetup {
         this.#protectedPaths.push(createdPath);
       });
       const logText = member.readLog("zabra");
-      // These log lines are stable, because docs/logging.md lists them.
+      // These log lines are stable, because docs/reference/log-messages.md lists them.
       const line = /.*(its tree is not what the digests say|did not resolve|differs from the leader).*/.exec(
         logText,
       )?.[0];
