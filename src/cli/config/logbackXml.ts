@@ -52,8 +52,11 @@ export function applyLogback(loadedConfig: LoadedConfig, environment: Environmen
   const appender =
     audit.enabled && audit.file === null ? resolveLogFile("audit.file", logbackConfig?.audit) : null;
   if (appender !== null) audit = { ...audit, file: appender.path, appender };
-  if (appender !== null && logbackConfig?.audit.consoleLevel !== undefined)
-    notices.warn(`${path}: the audit log goes only to its file, and not to a console appender`);
+  if (config.audit.enabled && config.audit.file === null && (appender ?? logFile) !== null) {
+    const destination = appender === null ? "the server log" : "its file";
+    for (const name of logbackConfig?.ignoredAuditAppenders ?? [])
+      notices.warn(`${path}: the audit log goes only to ${destination}, and not to appender ${name}`);
+  }
   const ignoredConfigPath =
     path === null
       ? findFileInConfigDir(context, "log4j.properties")
@@ -363,6 +366,8 @@ export interface LogbackTarget {
 export interface LogbackConfig {
   readonly log: LogbackTarget;
   readonly audit: LogbackTarget;
+  /** The names of appenders that would receive audit entries in ZooKeeper, but do not in Zabra. */
+  readonly ignoredAuditAppenders: readonly string[];
   /** Warnings that may apply to either log. */
   readonly warnings: readonly string[];
 }
@@ -401,6 +406,7 @@ export function parseLogbackConfig(xml: string, deps: LogbackDeps): LogbackConfi
   return {
     log: reader.getLogTarget(SERVER_LOGGERS),
     audit: reader.getLogTarget(AUDIT_LOGGERS),
+    ignoredAuditAppenders: reader.listIgnoredAuditAppenders(),
     warnings: reader.warnings,
   };
 }
@@ -503,16 +509,9 @@ class LogbackReader {
   getLogTarget(loggerChain: readonly string[]): LogbackTarget {
     const warnings: string[] = [];
     const warn = (text: string): void => void warnings.push(text);
-    const loggers = loggerChain.flatMap((name) => this.#loggers.get(name)?.toReversed() ?? []);
-    const levels = loggers.map((logger) => this.#getLevel(logger, warn));
+    const levels = this.#getLoggers(loggerChain).map((logger) => this.#getLevel(logger, warn));
     const level = levels.find((candidate) => candidate !== null) ?? null;
-    const nonAdditiveIndex = loggers.findIndex(
-      (logger) => this.#getAttribute(logger, "additivity") === "false",
-    );
-    const { fileAppenders, consoleAppenders } = this.#getAppenders(
-      nonAdditiveIndex === -1 ? loggers : loggers.slice(0, nonAdditiveIndex + 1),
-      warn,
-    );
+    const { fileAppenders, consoleAppenders } = this.#getAppenders(loggerChain, warn);
     const [selectedAppender, ...unusedAppenders] = fileAppenders
       .map((appender) => ({ appender, rank: this.#getFilterRank(appender) }))
       .sort((a, b) => a.rank - b.rank);
@@ -525,7 +524,7 @@ class LogbackReader {
       );
     // Zabra's log level also applies to standard output, so cap the appender's threshold at info to keep the
     // startup messages visible.
-    const threshold = LOG_LEVELS.at(selectedAppender.rank) ?? "trace";
+    const threshold = LOG_LEVELS[this.#getThresholdRank(selectedAppender.appender)];
     const rank = Math.max(
       LOG_LEVELS.indexOf(level ?? "info"),
       Math.min(LOG_LEVELS.indexOf(threshold), LOG_LEVELS.indexOf("info")),
@@ -538,15 +537,36 @@ class LogbackReader {
     return { file, level: level === null ? null : LOG_LEVELS[rank], consoleLevel, warnings };
   }
 
+  /** Zabra writes an audit entry to the audit log's own file if it has one, or else to the server log. */
+  listIgnoredAuditAppenders(): string[] {
+    // getLogTarget() reports the appenders that are undefined or unsupported.
+    const ignoreWarning = (): void => {};
+    const listAppenders = (loggerChain: readonly string[]): XmlElement[] =>
+      Object.values(this.#getAppenders(loggerChain, ignoreWarning)).flat();
+    const { fileAppenders } = this.#getAppenders(AUDIT_LOGGERS, ignoreWarning);
+    const usedAppenders = fileAppenders.length > 0 ? fileAppenders : listAppenders(SERVER_LOGGERS);
+    return listAppenders([...AUDIT_LOGGERS, ...SERVER_LOGGERS])
+      .filter((appender) => !usedAppenders.includes(appender))
+      .map((appender) => this.#getAttribute(appender, "name"));
+  }
+
+  #getLoggers(loggerChain: readonly string[]): XmlElement[] {
+    return loggerChain.flatMap((name) => this.#loggers.get(name)?.toReversed() ?? []);
+  }
+
   /** Returns the LOG_LEVELS index from which a console appender receives lines. */
   #getConsoleRank(appender: XmlElement, warn: (text: string) => void): number {
     const label = `appender ${this.#getAttribute(appender, "name")}`;
     const target = appender.children.find(({ name }) => name === "target")?.text ?? "";
     if (/err/i.test(this.#expand(target))) warn(`${label}: ignoring its target; using standard output`);
-    const rank = this.#getFilterRank(appender);
-    if (rank < LOG_LEVELS.length) return rank;
-    warn(`${label}: ignoring its filter`);
-    return 0;
+    if (this.#getFilterRank(appender) === LOG_LEVELS.length)
+      warn(`${label}: ignoring its filters other than ThresholdFilter`);
+    return this.#getThresholdRank(appender);
+  }
+
+  /** Returns the LOG_LEVELS index of an appender's highest threshold, or 0 if it has no ThresholdFilter. */
+  #getThresholdRank(appender: XmlElement): number {
+    return Math.max(0, ...this.#getFilterRanks(appender).filter((rank) => rank < LOG_LEVELS.length));
   }
 
   #getLevel(logger: XmlElement, warn: (text: string) => void): LogLevel | null {
@@ -558,28 +578,41 @@ class LogbackReader {
     return level;
   }
 
-  /**
-   * Ranks an appender by how restrictive its filter is: 0 for no filter, the LOG_LEVELS index for a
-   * ThresholdFilter, and LOG_LEVELS.length for any other filter.
-   */
-  #getFilterRank({ children }: XmlElement): number {
-    const filter = children.find(({ name }) => name === "filter");
-    if (filter === undefined) return 0;
-    if (!this.#getAttribute(filter, "class").endsWith("ThresholdFilter")) return LOG_LEVELS.length;
-    const text = filter.children.find(({ name }) => name === "level")?.text ?? "";
-    return LOG_LEVELS.indexOf(parseLogLevel(this.#expand(text.trim())) ?? "trace");
+  /** Returns the rank of an appender's most restrictive filter, or 0 if it has no filter. */
+  #getFilterRank(appender: XmlElement): number {
+    return Math.max(0, ...this.#getFilterRanks(appender));
   }
 
-  /** Returns the loggers' appenders, including those wrapped in an AsyncAppender. */
+  /**
+   * Ranks each filter by how restrictive it is: the LOG_LEVELS index for a ThresholdFilter, and
+   * LOG_LEVELS.length for any other filter. Each rank occurs once.
+   */
+  #getFilterRanks({ children }: XmlElement): number[] {
+    const getRank = (filter: XmlElement): number => {
+      if (!this.#getAttribute(filter, "class").endsWith("ThresholdFilter")) return LOG_LEVELS.length;
+      const text = filter.children.find(({ name }) => name === "level")?.text ?? "";
+      return LOG_LEVELS.indexOf(parseLogLevel(this.#expand(text.trim())) ?? "trace");
+    };
+    return [...new Set(children.filter(({ name }) => name === "filter").map(getRank))];
+  }
+
+  /**
+   * Returns the appenders of a chain of loggers, up to the first logger that is not additive. Includes the
+   * appenders that are wrapped in an AsyncAppender.
+   */
   #getAppenders(
-    loggers: readonly XmlElement[],
+    loggerChain: readonly string[],
     warn: (text: string) => void,
   ): Record<"fileAppenders" | "consoleAppenders", XmlElement[]> {
     const fileAppenders: XmlElement[] = [];
     const consoleAppenders: XmlElement[] = [];
     const getAppenderRefs = ({ children }: XmlElement): string[] =>
       children.filter(({ name }) => name === "appender-ref").map((ref) => this.#getAttribute(ref, "ref"));
-    const names = new Set(loggers.flatMap(getAppenderRefs));
+    const loggers = this.#getLoggers(loggerChain);
+    const lastIndex = loggers.findIndex((logger) => this.#getAttribute(logger, "additivity") === "false");
+    const names = new Set(
+      (lastIndex === -1 ? loggers : loggers.slice(0, lastIndex + 1)).flatMap(getAppenderRefs),
+    );
     for (const name of names) {
       const appender = this.#appenders.get(name);
       const className = appender === undefined ? "" : this.#getAttribute(appender, "class");

@@ -317,7 +317,8 @@ export class LogFile implements LogDestination {
     const droppedLineCount = this.#droppedLineCount;
     if (droppedLineCount === 0) return;
     this.#droppedLineCount = 0;
-    this.#reportError(`${droppedLineCount} lines were lost because the disk was too slow`);
+    const cause = this.#lastError === null ? "the disk was too slow" : "they could not be written";
+    this.#reportError(`${droppedLineCount} lines were lost because ${cause}`);
   }
 
   /**

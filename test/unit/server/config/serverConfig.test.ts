@@ -112,13 +112,38 @@ describe("logback.xml support", () => {
     const { config, warnings } = load(logbackXml.replace('ConsoleAppender">', `$&${body}`));
     expect(config.log.consoleLevel).to.equal("trace");
     expect(warnings.join()).to.include("CONSOLE: ignoring its filter").and.include("ignoring its target");
-    const getAuditWarnings = (xml: string): string => load(xml, ["audit.enable=true"]).warnings.join();
-    expect(getAuditWarnings(logbackXml)).not.to.include("console appender");
-    expect(
-      getAuditWarnings(
-        logbackXml.replace('<appender-ref ref="RFAAUDIT" />', '$&<appender-ref ref="CONSOLE" />'),
-      ),
-    ).to.include("not to a console appender");
+  });
+
+  it("reads every filter of an appender, in any order", () => {
+    const threshold = '<filter class="ThresholdFilter"><level>WARN</level></filter>';
+    const other = '<filter class="LevelFilter"/>';
+    for (const filters of [threshold + other, other + threshold]) {
+      const { config, warnings } = load(logbackXml.replace('ConsoleAppender">', `$&${filters}`));
+      expect(config.log.consoleLevel).to.equal("warn");
+      expect(warnings.join()).to.include("CONSOLE: ignoring its filters other than ThresholdFilter");
+    }
+    expect(load(logbackXml.replace("<filter ", `${other}$&`)).config.log.level).to.equal("info");
+  });
+
+  it("names each appender that would receive audit entries only in ZooKeeper", () => {
+    const getWarnings = (xml: string): string[] =>
+      load(xml, ["audit.enable=true"]).warnings.map((text) => text.replace(/.*goes only to /, ""));
+    const auditRef = '<appender-ref ref="RFAAUDIT" />';
+    expect(getWarnings(logbackXml)).to.deep.equal([]);
+    expect(getWarnings(logbackXml.replace(auditRef, '$&<appender-ref ref="CONSOLE" />'))).to.deep.equal([
+      "its file, and not to appender CONSOLE",
+    ]);
+    const additiveXml = logbackXml.replace('additivity="false"', "");
+    expect(getWarnings(additiveXml)).to.deep.equal([
+      "its file, and not to appender ROLLINGFILE",
+      "its file, and not to appender CONSOLE",
+    ]);
+    expect(getWarnings(additiveXml.replace(auditRef, ""))).to.deep.equal([]);
+    const consoleOnlyXml = logbackXml
+      .replace('<appender-ref ref="CONSOLE" />', "")
+      .replace(auditRef, '<appender-ref ref="CONSOLE" />');
+    expect(getWarnings(consoleOnlyXml)).to.deep.equal(["the server log, and not to appender CONSOLE"]);
+    expect(load(additiveXml).warnings).to.deep.equal([]);
   });
 
   it("gives the log settings in zoo.cfg precedence over logback.xml", () => {

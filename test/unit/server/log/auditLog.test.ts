@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { AuditFile } from "../../../../src/server/log/auditLog.ts";
+import { skipUnless } from "../../../harness/platform.ts";
 import { createRecordingLogger } from "../../../harness/recordingLogger.ts";
 
 describe("AuditFile", () => {
@@ -60,6 +61,16 @@ describe("AuditFile", () => {
     expect(warnings).to.deep.equal([
       `audit.file ${file}: ${50 - writtenNumbers.length} lines were lost because the disk was too slow`,
     ]);
+  });
+
+  it("does not blame a slow disk for lines that a full disk rejected", async function () {
+    skipUnless(this, "linux");
+    const warnings: string[] = [];
+    const auditFile = new AuditFile("/dev/full", createRecordingLogger(warnings));
+    auditFile.write("INFO", "n=0");
+    await auditFile.close();
+    expect(warnings[0]).to.include("ENOSPC");
+    expect(warnings.at(-1)).to.include("1 lines were lost because they could not be written");
   });
 
   it("flushes pending lines when the process exits abruptly", () => {
