@@ -60,7 +60,7 @@ export function applyLogback(loadedConfig: LoadedConfig, environment: Environmen
   const ignoredConfigPath =
     path === null
       ? findFileInConfigDir(context, "log4j.properties")
-      : logbackConfig?.log.file === null
+      : logbackConfig?.log.file === null && appender === null
         ? path
         : undefined;
   if (ignoredConfigPath !== undefined && log.file === null)
@@ -394,6 +394,7 @@ const IGNORED_ELEMENT_PATTERN =
   /^(import|statuslistener|contextlistener|shutdownhook|jmxconfigurator|conversionrule)$/;
 const maxIncludes = 32;
 const maxValueLength = 10_000;
+const ignoreWarning = (): void => {};
 
 /**
  * Reads the properties, includes, file appenders and loggers from a logback.xml file, and warns about any
@@ -509,7 +510,11 @@ class LogbackReader {
   getLogTarget(loggerChain: readonly string[]): LogbackTarget {
     const warnings: string[] = [];
     const warn = (text: string): void => void warnings.push(text);
-    const levels = this.#getLoggers(loggerChain).map((logger) => this.#getLevel(logger, warn));
+    const isAudit = loggerChain === AUDIT_LOGGERS;
+    // ZooKeeper's own file gives the audit logger the invalid level "INFO, RFAAUDIT".
+    const levels = this.#getLoggers(loggerChain).map((logger) =>
+      this.#getLevel(logger, isAudit ? ignoreWarning : warn),
+    );
     const level = levels.find((candidate) => candidate !== null) ?? null;
     const { fileAppenders, consoleAppenders } = this.#getAppenders(loggerChain, warn);
     const [selectedAppender, ...unusedAppenders] = fileAppenders
@@ -529,9 +534,13 @@ class LogbackReader {
       LOG_LEVELS.indexOf(level ?? "info"),
       Math.min(LOG_LEVELS.indexOf(threshold), LOG_LEVELS.indexOf("info")),
     );
-    if (LOG_LEVELS.indexOf(threshold) > rank)
+    if (isAudit) {
+      if (Math.max(rank, LOG_LEVELS.indexOf(threshold)) > LOG_LEVELS.indexOf("info"))
+        warn(`appender ${selectedName} receives all audit entries, regardless of levels and thresholds`);
+    } else if (LOG_LEVELS.indexOf(threshold) > rank)
       warn(`appender ${selectedName}: ignoring the threshold ${threshold}; set the level on <root> instead`);
     const file = readFileAppender(selectedAppender.appender, (text) => this.#expand(text), warn);
+    if (isAudit) return { file, level: null, warnings };
     const consoleRanks = consoleAppenders.map((appender) => this.#getConsoleRank(appender, warn));
     const consoleLevel = LOG_LEVELS.find((_, index) => consoleRanks.includes(index));
     return { file, level: level === null ? null : LOG_LEVELS[rank], consoleLevel, warnings };
@@ -540,7 +549,6 @@ class LogbackReader {
   /** Zabra writes an audit entry to the audit log's own file if it has one, or else to the server log. */
   listIgnoredAuditAppenders(): string[] {
     // getLogTarget() reports the appenders that are undefined or unsupported.
-    const ignoreWarning = (): void => {};
     const listAppenders = (loggerChain: readonly string[]): XmlElement[] =>
       Object.values(this.#getAppenders(loggerChain, ignoreWarning)).flat();
     const { fileAppenders } = this.#getAppenders(AUDIT_LOGGERS, ignoreWarning);

@@ -12,7 +12,8 @@ export const otherProperties = {
   },
   "logback.configurationFile": {
     documentedDefault: "`logback.xml` next to `zoo.cfg`",
-    description: "Logback file from which Zabra takes the log files. See [Logging](../logging.md).",
+    description:
+      "Logback file from which Zabra takes the log files. See [logback.xml](configuration.md#logbackxml).",
   },
   "file.encoding": {
     documentedDefault: "`UTF-8`",

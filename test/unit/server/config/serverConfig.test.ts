@@ -146,6 +146,24 @@ describe("logback.xml support", () => {
     expect(load(additiveXml).warnings).to.deep.equal([]);
   });
 
+  it("warns about the audit log's level and threshold only if they would hide entries in ZooKeeper", () => {
+    const getWarnings = (xml: string): string => load(xml, ["audit.enable=true"]).warnings.join();
+    const threshold = '<filter class="ThresholdFilter"><level>ERROR</level></filter>';
+    expect(getWarnings(logbackXml.replace('level="INFO"', 'level="INFO, RFAAUDIT"'))).to.equal("");
+    for (const xml of [
+      logbackXml.replace('level="INFO"', 'level="ERROR"'),
+      logbackXml.replace('level="INFO"', 'level="OFF"'),
+      logbackXml.replace("audit.log</File>", `$&${threshold}`),
+    ])
+      expect(getWarnings(xml)).to.match(/^[^,]*RFAAUDIT receives all audit entries, regardless[^,]*$/);
+  });
+
+  it("does not call logback.xml ignored if it configures only the audit log", () => {
+    const xml = logbackXml.replace('<appender-ref ref="ROLLINGFILE" />', "");
+    expect(getLogNotices(load(xml, ["audit.enable=true"])).join()).not.to.include("is ignored");
+    expect(getLogNotices(load(xml)).join()).to.include("logback.xml is ignored");
+  });
+
   it("gives the log settings in zoo.cfg precedence over logback.xml", () => {
     const { config } = load(logbackXml, [
       "audit.enable=true",
