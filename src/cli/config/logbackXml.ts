@@ -52,7 +52,13 @@ export function applyLogback(loadedConfig: LoadedConfig, environment: Environmen
   const appender =
     audit.enabled && audit.file === null ? resolveLogFile("audit.file", logbackConfig?.audit) : null;
   if (appender !== null) audit = { ...audit, file: appender.path, appender };
-  if (config.audit.enabled && config.audit.file === null && (appender ?? logFile) !== null) {
+  const hasUnusableAuditFile = appender === null && logbackConfig?.audit.file !== null;
+  if (
+    audit.enabled &&
+    config.audit.file === null &&
+    !hasUnusableAuditFile &&
+    (appender ?? logFile) !== null
+  ) {
     const destination = appender === null ? "the server log" : "its file";
     for (const name of logbackConfig?.ignoredAuditAppenders ?? [])
       notices.warn(`${path}: the audit log goes only to ${destination}, and not to appender ${name}`);

@@ -42,7 +42,7 @@ export class ServerAuditLog implements AuditLog {
       new AuditFile(path, log, { ...toRotationOptions(appender), ...options });
     this.#file = file === null ? null : openWritable("audit.file", file, openAuditFile);
     if (file === null && log.level !== undefined && !["trace", "debug", "info"].includes(log.level))
-      log.warn(
+      log[log.level === "warn" ? "warn" : "error"](
         `audit.enable: log level ${log.level} suppresses audit entries for successful writes; set the ` +
           "level to info or configure audit.file",
       );

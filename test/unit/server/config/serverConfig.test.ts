@@ -144,6 +144,9 @@ describe("logback.xml support", () => {
       .replace(auditRef, '<appender-ref ref="CONSOLE" />');
     expect(getWarnings(consoleOnlyXml)).to.deep.equal(["the server log, and not to appender CONSOLE"]);
     expect(load(additiveXml).warnings).to.deep.equal([]);
+    expect(getWarnings(additiveXml.replace("audit.log", "${unset}")).join())
+      .to.include("not writing the audit log to a file")
+      .and.not.include("not to appender");
   });
 
   it("warns about the audit log's level and threshold only if they would hide entries in ZooKeeper", () => {

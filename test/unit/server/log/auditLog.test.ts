@@ -3,9 +3,22 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { AuditFile } from "../../../../src/server/log/auditLog.ts";
+import { AuditFile, ServerAuditLog } from "../../../../src/server/log/auditLog.ts";
+import { createLog } from "../../../../src/server/log/logger.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 import { createRecordingLogger } from "../../../harness/recordingLogger.ts";
+
+describe("ServerAuditLog", () => {
+  for (const level of ["warn", "error"] as const)
+    it(`reports that the log level ${level} hides successful writes`, () => {
+      const lines: string[] = [];
+      const destination = { write: (line: string) => void lines.push(line) };
+      const log = createLog({ level, terminal: false, destination });
+      new ServerAuditLog({ enabled: true, file: null, appender: null }, log).write("n=0", false);
+      expect(lines).to.have.length(1);
+      expect(lines[0]).to.include(`log level ${level} suppresses audit entries`);
+    });
+});
 
 describe("AuditFile", () => {
   let dir: string;
