@@ -109,6 +109,8 @@ export const ensembleScenarios: readonly Scenario[] = [
         const [localMember, stoppedMember] = ensemble.followers;
         await page.goto(`${localMember.url}#/transactions`);
         await page.getByRole("banner").getByText("follower").waitFor();
+        // A replay shows a member as unknown if the page had not reached it yet.
+        await page.getByText("3 of 3 members").waitFor();
         const zk = await ensemble.connect(localMember);
         await zk.create("/written");
         const zxid = await readCzxid(ensemble, stoppedMember, "/written");

@@ -46,6 +46,12 @@ const scenarios: readonly Scenario[] = [
       const { page, zk } = context;
       page.setDefaultTimeout(60_000);
       await createWithChildren(zk, "/wide", childCount);
+      // Use a new session, because parsing a trace can block this process for longer than the session
+      // timeout.
+      const countCopies = async (): Promise<number> => {
+        await using client = await context.server.connect();
+        return await client.countBelow("/wide2");
+      };
       await expectNoLongTasks(page, "searching 20,000 children", async () => {
         await visit(context, "tree/wide");
         await pressButton(page, "Search…");
@@ -72,11 +78,11 @@ const scenarios: readonly Scenario[] = [
         await runWhileHeld(page, () => pressButton(page, "Stop"));
         await expectDialogText(page, "Stopped");
       });
-      const writtenCount = (await zk.countBelow("/wide2")) + 1;
+      const writtenCount = (await countCopies()) + 1;
       await expectDialogText(page, `Applied: create ${writtenCount.toLocaleString("en")} znodes`);
       await pressButton(page, "Resume");
       await expectDialogText(page, "Copied /wide to");
-      equal(await zk.countBelow("/wide2"), childCount);
+      equal(await countCopies(), childCount);
       await expectNoLongTasks(page, "selecting 20,000 children", async () => {
         await visit(context, "tree/wide2/n00000");
         await focusAndPress(page, getTreeRow(page, "n00000"), "ControlOrMeta+a");
@@ -92,10 +98,7 @@ const scenarios: readonly Scenario[] = [
       await traceAfterHeldRequest(page, "completing a delete", () =>
         getDialog(page).waitFor({ state: "detached" }),
       );
-      // Use a new session, because parsing the last trace can block this process for longer than the session
-      // timeout.
-      await using newClient = await context.server.connect();
-      equal(await newClient.countBelow("/wide2"), 0);
+      equal(await countCopies(), 0);
     },
   },
   {

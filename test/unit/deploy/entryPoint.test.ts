@@ -53,6 +53,8 @@ describe("the Docker image entrypoint", () => {
     const withoutCapabilities = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"];
 
     before(function () {
+      // The root user of a user namespace may be its only user.
+      skipUnless(this, "chown");
       if (process.getuid?.() === 0 && spawnSync("setpriv", ["--bounding-set=-all", "true"]).status === 0)
         return;
       process.stdout.write("skipped: dropping capabilities needs setpriv and root with CAP_SETPCAP\n");
