@@ -8,7 +8,7 @@ import type { NodeTable } from "./nodeTable.ts";
  * Work per page, which takes a few milliseconds. Visiting a slot costs 1, and so does each character of a
  * listed path. Looking up an ancestor or checking an ACL entry costs `lookupCost`.
  */
-const maxPageCost = 100_000;
+const maxPageCost = 40_000;
 const lookupCost = 10;
 
 /**
