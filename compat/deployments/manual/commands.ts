@@ -57,7 +57,7 @@ export function selectCommands(example: string, prefix: string): string {
   return lines.join("\n");
 }
 
-/** Returns a page's commands in order, taken from shell code blocks and from inline code. */
+/** Returns a page's commands in order, taken from shell code blocks and from visible inline code. */
 export function readCommands(page: string): ManualCommand[] {
   const commands: ManualCommand[] = [];
   let language: string | null = null;
@@ -75,7 +75,7 @@ export function readCommands(page: string): ManualCommand[] {
         pendingCommand = "";
       }
     } else if (language === null)
-      for (const [, code] of text.matchAll(/`([^`]+)`/g))
+      for (const [, code] of text.replace(/<!--.*?-->/g, "").matchAll(/`([^`]+)`/g))
         if (commandPattern.test(code) && !incompleteCommandPattern.test(code)) addCommand(code);
   }
   return commands;
