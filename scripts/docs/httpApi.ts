@@ -170,7 +170,7 @@ ${formatTable(
   ["Field", "Meaning"],
   [
     ["`live` or `ready`", "The result, as a boolean."],
-    ["`codes`", "A stable [code](../monitoring/README.md#health-checks) for each problem."],
+    ["`codes`", "A stable [code](health-checks.md#codes) for each problem."],
     ["`reasons`", "A description of each problem, in the same order."],
     [
       "`possibleDataLoss`",

@@ -265,9 +265,9 @@ describe("alerts", () => {
 });
 
 describe("health codes", () => {
-  it("are each documented in the monitoring guide", () => {
-    const guide = readFileSync(new URL("../../docs/monitoring/README.md", import.meta.url), "utf8");
-    const rows = guide.matchAll(/^\| (.+?) \| (?:200|503) \|/gm);
+  it("are each documented in the reference", () => {
+    const page = readFileSync(new URL("../../docs/reference/health-checks.md", import.meta.url), "utf8");
+    const rows = page.matchAll(/^\| (.+?) \| (?:200|503) \|/gm);
     const documentedCodes = Array.from(rows).flatMap(([, cell]) => cell.replaceAll("`", "").split(", "));
     expect(documentedCodes).to.have.members(healthCodes);
   });

@@ -41,6 +41,7 @@ const operatorPages = [
   "docs/console.md",
   "docs/faq.md",
   "docs/reference/limits.md",
+  "docs/reference/health-checks.md",
 ];
 
 enterNamespace();

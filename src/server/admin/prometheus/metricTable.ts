@@ -14,13 +14,11 @@ export const healthMetrics = {
   }),
   healthCode: define("gauge", "zabra_health_code", "zabra", {
     description:
-      "1 if the [health code](../monitoring/README.md#health-checks) in the `code` label is active, " +
-      "otherwise 0.",
+      "1 if the [health code](health-checks.md#codes) in the `code` label is active, " + "otherwise 0.",
     help: "Health conditions reported by /readyz (1 if active)",
   }),
   healthWarning: define("gauge", "zabra_health_warning", "zabra", {
-    description:
-      "1 if the [warning](../monitoring/README.md#warnings) in the `code` label is active, otherwise 0.",
+    description: "1 if the [warning](health-checks.md#warnings) in the `code` label is active, otherwise 0.",
     help: "Warnings reported by /readyz (1 if active)",
   }),
   repairs: define("gauge", "zabra_repairs", "zabra", {
