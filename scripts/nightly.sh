@@ -69,7 +69,7 @@ is_selected kubernetes && run_check npx tsx compat/deployments/containers/kubern
 is_selected engines && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables \
   /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns systemd-nspawn=systemd-container \
   lintian=lintian
-for name in compose imageSwap debianPackage installExamples release; do
+for name in compose imageSwap compareExample debianPackage installExamples release; do
   is_selected engines && run_check npx tsx "compat/deployments/containers/$name.ts"
 done
 is_selected observe && .ci/tools nft=nftables

@@ -79,7 +79,9 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
       "compat/deployments/containers/copiedVolumes.ts",
     ],
   },
-  "docs/reference/migration.md": { checks: ["compat/deployments/manual/migrating.ts"] },
+  "docs/reference/migration.md": {
+    checks: ["compat/deployments/manual/migrating.ts", "compat/deployments/containers/compareExample.ts"],
+  },
   "docs/reference/test-api.md": testingGuide,
   "docs/reliability.md": { reason: "The commands start checks, which .ci/run and scripts/nightly.sh run." },
   "docs/securing.md": { checks: ["compat/deployments/manual/securing.ts"] },

@@ -21,7 +21,7 @@ import { withTimeout } from "../../harness/load.ts";
 import { getLauncher, repoRoot, zabraBin } from "../../harness/paths.ts";
 import { superUserSettings } from "../../harness/server.ts";
 import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
-import { findShellExample, readCodeBlocks, readShellBlocksBySection } from "./commands.ts";
+import { findShellExample, readShellBlocksBySection } from "./commands.ts";
 import { runScript } from "./shell.ts";
 
 const guidePath = "docs/migrating.md";
@@ -58,7 +58,7 @@ function getBlocks(heading: string): string[] {
 const [variablesBlock] = getBlocks("Checklist");
 const [compareBlock, addOptionsBlock] = getBlocks("Compare settings");
 const [statusBlock, doctorBlock] = getBlocks("Migrate an ensemble");
-const [hashBlock] = readCodeBlocks("docs/reference/migration.md", "sh");
+const hashBlock = findShellExample("docs/reference/migration.md", "openssl dgst");
 
 execFileSync(apacheLauncher, ["--fetch"], { stdio: "inherit" });
 const ensemble = await Ensemble.create(["apache", "apache", "apache"], {
