@@ -158,9 +158,8 @@ function checkLogTail(
   // a new epoch in the next log, only digests can reveal the gap.
   const isUnwrittenOlderLog = !isNewestLog && isLogUnwritten(scan);
   if (status === "damaged" || isUnwrittenOlderLog) throw createCorruptLogError(path, scan, lastZxid);
-  const bytes = scan.fileBytes - scan.validEndOffset;
   const recoveryAction = isNewestLog
-    ? `truncating ${bytes} unacknowledged bytes`
+    ? "truncating the unacknowledged write"
     : "ignoring the rest of the file";
   const location = describeLocation(path, scan);
   listener.warn(`${location}, after transaction ${formatHex(lastZxid)}: torn by a crash, ${recoveryAction}`, {
