@@ -19,9 +19,8 @@ export interface BaseConnectOptions extends AuthOptions {
    */
   readonly sessionTimeoutMs?: number;
   /**
-   * Allows connecting to a read-only server that is partitioned from the quorum, until a read-write server is
-   * available. The servers need `readonlymode.enabled=true`, and `localSessionsEnabled=true` to accept a new
-   * session in that state.
+   * Allows connecting to a read-only server that is partitioned from the quorum, until a read-write server
+   * has accepted the session. The servers need `readonlymode.enabled=true` and `localSessionsEnabled=true`.
    */
   readonly readOnly?: boolean;
   /** Gives up connecting after trying each server once, instead of after the session timeout. */
