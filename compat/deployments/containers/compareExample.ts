@@ -6,7 +6,7 @@ import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { apacheLauncher } from "../../harness/paths.ts";
+import { getLauncher } from "../../harness/paths.ts";
 import { findShellExample } from "../manual/commands.ts";
 import { imageName } from "./buildImage.ts";
 import { eventually, getSkipReason, run, skipIfNeeded } from "./commands.ts";
@@ -14,7 +14,7 @@ import { enterPodmanNamespace, podman } from "./containerHelpers.ts";
 
 skipIfNeeded(getSkipReason("jlink", "mvn"));
 // Podman's namespace has no network, so the JARs must be in the cache by then.
-await run([apacheLauncher, "--fetch"], { env: { ...process.env, APACHE_VERSION: "3.9.6" } });
+await run([getLauncher("apache"), "--fetch"], { env: { ...process.env, APACHE_VERSION: "3.9.6" } });
 const tempDir = await enterPodmanNamespace();
 
 /** The file that the official image writes for a service without variables. */
