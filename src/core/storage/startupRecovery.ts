@@ -158,9 +158,7 @@ function checkLogTail(
   // a new epoch in the next log, only digests can reveal the gap.
   const isUnwrittenOlderLog = !isNewestLog && isLogUnwritten(scan);
   if (status === "damaged" || isUnwrittenOlderLog) throw createCorruptLogError(path, scan, lastZxid);
-  const recoveryAction = isNewestLog
-    ? "truncating the unacknowledged write"
-    : "ignoring the rest of the file";
+  const recoveryAction = isNewestLog ? "truncating the rest of the file" : "ignoring the rest of the file";
   const location = describeLocation(path, scan);
   listener.warn(`${location}, after transaction ${formatHex(lastZxid)}: torn by a crash, ${recoveryAction}`, {
     code: "TORN_LOG",

@@ -114,7 +114,7 @@ describe("recovery of data directories written by ZooKeeper", () => {
         expect(firstOutcome.warnings).to.have.lengthOf(1);
         expect(firstOutcome.warnings[0])
           .to.include(`log ${log} at offset 777 `)
-          .and.match(/torn by a crash, truncating the unacknowledged write$/);
+          .and.match(/torn by a crash, truncating the rest of the file$/);
         expect(readFileSync(log)).to.deep.equal(originalBytes.subarray(0, 777));
         const secondOutcome = await runRecovery(dir);
         expect([secondOutcome.lastZxid, secondOutcome.warnings]).to.deep.equal(["0x6", []]);
