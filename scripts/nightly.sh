@@ -98,6 +98,7 @@ done
 is_selected packages && run_check npm run --silent compat:managers
 is_selected packages && run_check npx tsx compat/deployments/manual/sizing.ts
 is_selected packages && run_check compat/tools/testing/lint/run --all
+is_selected packages && .ci/tools unzip=unzip
 is_selected packages && run_check bash -c 'npm run --silent release -- package file platform-packages portable-packages &&
   npx tsx compat/tools/testing/guide.ts --from dist/release'
 is_selected engines && .ci/tools qemu-aarch64=qemu-user \
