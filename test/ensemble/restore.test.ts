@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { expect } from "chai";
 import { sendHttpRequest, type HttpResponse } from "../harness/httpClient.ts";
+import { waitFor } from "../harness/poll.ts";
 import { encodeCreateBody, encodeString, RawClient } from "../harness/rawClient.ts";
 import { TestEnsemble, waitForServing, waitForSync, type TestMember } from "./testEnsemble.ts";
 
@@ -200,6 +201,18 @@ describe("an ensemble restore", function () {
     // The leader may stop before it has received any data. In that case, the next leader receives the whole
     // snapshot.
     expect([200, 500]).to.include(statusCode);
-    for (const member of otherMembers) expect(await hasZnode(member, "/new")).to.equal(statusCode === 500);
+    for (const member of otherMembers) {
+      // A restore causes a second election, and does not wait for a member that had not rejoined by then.
+      const { exists } = await waitFor(
+        "the member to accept a session",
+        () =>
+          hasZnode(member, "/new").then(
+            (hasNew) => ({ exists: hasNew }),
+            () => undefined,
+          ),
+        { timeoutMs: Infinity, intervalMs: 50 },
+      );
+      expect(exists).to.equal(statusCode === 500);
+    }
   });
 });
