@@ -109,15 +109,19 @@ export const ensembleScenarios: readonly Scenario[] = [
         const [localMember, stoppedMember] = ensemble.followers;
         await page.goto(`${localMember.url}#/transactions`);
         await page.getByRole("banner").getByText("follower").waitFor();
-        // A replay shows a member as unknown if the page had not reached it yet.
         await page.getByText("3 of 3 members").waitFor();
-        const zk = await ensemble.connect(localMember);
-        await zk.create("/written");
-        const zxid = await readCzxid(ensemble, stoppedMember, "/written");
-        await zk.close();
-        await page.getByRole("link", { name: zxid }).click();
-        await readReplayCaptions(page);
         const label = page.locator(".ensemble-name").nth(stoppedMember.id - 1);
+        // A replay shows a member as unknown if the write's trace has no step from that member.
+        for (let attempt = 0; attempt < 3; attempt++) {
+          await page.getByRole("link", { name: "Transactions", exact: true }).click();
+          const zk = await ensemble.connect(localMember);
+          const path = await zk.create(`/written${attempt}`);
+          const zxid = await readCzxid(ensemble, stoppedMember, path);
+          await zk.close();
+          await page.getByRole("link", { name: zxid }).click();
+          await readReplayCaptions(page);
+          if ((await label.textContent()) !== `${stoppedMember.id}unknown`) break;
+        }
         equal(await label.textContent(), `${stoppedMember.id}follower`);
         ensemble.stop(stoppedMember);
         await label.getByText("was follower").waitFor();
