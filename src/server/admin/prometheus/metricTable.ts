@@ -13,8 +13,7 @@ export const healthMetrics = {
     help: "Current server role (1 for the active role)",
   }),
   healthCode: define("gauge", "zabra_health_code", "zabra", {
-    description:
-      "1 if the [health code](health-checks.md#codes) in the `code` label is active, " + "otherwise 0.",
+    description: "1 if the [health code](health-checks.md#codes) in the `code` label is active, otherwise 0.",
     help: "Health conditions reported by /readyz (1 if active)",
   }),
   healthWarning: define("gauge", "zabra_health_warning", "zabra", {
