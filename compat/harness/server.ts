@@ -181,7 +181,9 @@ export class Server {
 
   /** Uses `srvr`, because even a failed attempt to open a session is persisted in the data directory. */
   async getMode(): Promise<Mode> {
-    const response = await sendFourLetterCommand(this.port, "srvr").catch(() => "");
+    // A standalone ZooKeeper server that is starting fails to close the connection after this response.
+    const closeAfter = "not currently serving requests";
+    const response = await sendFourLetterCommand(this.port, "srvr", { closeAfter }).catch(() => "");
     if (response === "") return "unreachable";
     return servingModes.find((mode) => response.includes(`\nMode: ${mode}\n`)) ?? "looking";
   }
