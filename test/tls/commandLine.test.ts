@@ -4,7 +4,7 @@ import { buffer } from "node:stream/consumers";
 import { expect } from "chai";
 import { openConnection } from "../../src/cli/connection/openConnection.ts";
 import { createDefaultConnectionArgs, readClientTls } from "../../src/cli/connection/options.ts";
-import { requestSnapshot } from "../../src/cli/storedData/downloadSnapshot.ts";
+import { downloadSnapshot } from "../../src/cli/storedData/downloadSnapshot.ts";
 import { createCertificate } from "../harness/certificates.ts";
 import { AdminTestServer } from "../unit/server/admin/adminServer.ts";
 
@@ -44,7 +44,7 @@ describe("certificates on the command line", () => {
     };
     const attempts = [
       openConnection(args).then((client) => client.close()),
-      requestSnapshot(`https://127.0.0.1:${server.adminPort}`, args).then(({ chunks }) => buffer(chunks)),
+      downloadSnapshot(`https://127.0.0.1:${server.adminPort}`, args, ({ chunks }) => buffer(chunks)),
     ];
     return Promise.all(attempts.map((attempt) => attempt.then(() => "ok", String)));
   }

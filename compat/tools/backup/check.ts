@@ -4,7 +4,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, readdir, rm, writeFile } from "node:fs/promises";
+import { createConnection, createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
@@ -211,6 +213,37 @@ async function checkSnapshotsUnderLoad(implementation: string): Promise<void> {
   await zk.close();
 }
 
+/**
+ * Backs up an idle ZooKeeper server, and requests more snapshots until a proxy sees the first download end.
+ * They have the same zxid, so ZooKeeper overwrites the file that it is sending.
+ */
+async function checkOverwrittenSnapshot(): Promise<void> {
+  const source = await startServer("apache", "overwritten", settings);
+  const zk = await connect(source.connectString);
+  for (let i = 0; i < 20; i++)
+    await zk.multi(Array.from({ length: 1000 }, (_, j) => ({ create: `/${i}-${j}`, data: "x" })));
+  await zk.close();
+  let hasDownloadEnded = false;
+  const requestSnapshots = async (): Promise<void> => {
+    const headers = { authorization: `digest ${superUser}` };
+    do await (await fetch(`${source.adminUrl}/commands/snapshot?streaming=false`, { headers })).text();
+    while (!hasDownloadEnded);
+  };
+  const proxy = createServer((socket) => {
+    const upstream = createConnection(Number(new URL(source.adminUrl).port), "127.0.0.1");
+    pipeline(socket, upstream, socket, () => void (hasDownloadEnded = true));
+  }).unref();
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  const proxyUrl = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  const backupDir = join(runDir, "overwritten-backups");
+  await Promise.all([
+    requestSnapshots(),
+    requestSnapshots(),
+    runZabra("backup", backupDir, "--from", proxyUrl),
+  ]);
+  expectEqual(await exportLines(backupDir), await exportLines(source.adminUrl), "the backup");
+}
+
 /** Checks that a subtree can be restored through one ensemble member while the other members keep serving. */
 async function checkSubtreeRestore(): Promise<void> {
   const ensemble = await createEnsemble("subtree", ["apache", "zabra", "zabra"], settings);
@@ -279,6 +312,7 @@ const checks: Readonly<Record<string, () => Promise<void>>> = {
   "supports point-in-time recovery from a backup of a running Zabra server": () =>
     checkPointInTimeRecovery("zabra"),
   "backs up ZooKeeper over HTTP under load": () => checkSnapshotsUnderLoad("apache"),
+  "backs up ZooKeeper over HTTP while other snapshots overwrite the file": checkOverwrittenSnapshot,
   "restores a subtree in a mixed ensemble": checkSubtreeRestore,
   "starts ZooKeeper and Zabra with a backup as the data directory": checkStartFromBackup,
 };

@@ -29,9 +29,9 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { findDataDir, hasLogs, loadDataDir, strictListener } from "../storedData/dataDirLoader.ts";
 import {
+  downloadSnapshot,
   isAdminUrl,
   redactSource,
-  requestSnapshot,
   type AdminSnapshot,
 } from "../storedData/downloadSnapshot.ts";
 import { readFileChunks, writeFileChunks } from "../storedData/fileChunks.ts";
@@ -292,20 +292,27 @@ async function captureFromAdminServer(
   signal: AbortSignal,
 ): Promise<CapturedState> {
   const deadlineMs = monotonicMs() + snapshotRetryTimeoutMs;
-  for (let attempt = 1; ; attempt++) {
-    setProgress(`waiting for ${redactSource(source)} to write a snapshot`);
-    const snapshot = await requestSnapshot(source, connectionArgs, signal);
-    const partialPath = join(dataDir, "part");
+  const partialPath = join(dataDir, "part");
+  const saveAndLoad = async (snapshot: AdminSnapshot): Promise<CapturedState & { fileName: string }> => {
     const compression = await saveSnapshot(snapshot, partialPath, gzip, signal);
     const state = await runInterruptibly(signal, () =>
       loadSnapshotFile(partialPath, `the snapshot from ${snapshot.address}`),
+    );
+    return { state, completeZxid: snapshot.zxid, fileName: formatSnapshotName(snapshot.zxid, compression) };
+  };
+  for (let attempt = 1; ; attempt++) {
+    const { state, completeZxid, fileName } = await downloadSnapshot(
+      source,
+      connectionArgs,
+      saveAndLoad,
+      signal,
     );
     if (!state.isExact && attempt < maxSnapshotAttempts && monotonicMs() < deadlineMs) {
       await delay(snapshotRetryDelayMs, undefined, { signal });
       continue;
     }
-    await rename(partialPath, join(dataDir, formatSnapshotName(snapshot.zxid, compression)));
-    return { state, completeZxid: snapshot.zxid };
+    await rename(partialPath, join(dataDir, fileName));
+    return { state, completeZxid };
   }
 }
 

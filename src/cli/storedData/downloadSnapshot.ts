@@ -1,7 +1,8 @@
 import { request as requestHttp, type IncomingMessage } from "node:http";
 import { request as requestHttps, type RequestOptions } from "node:https";
 import { parseHex } from "../../../protocol/zxidAndHex.ts";
-import { delay } from "../../node/realTime.ts";
+import { SnapshotError } from "../../core/storage/errors.ts";
+import { delay, monotonicMs } from "../../node/realTime.ts";
 import { checkServerIdentity } from "../../node/tlsHostNames.ts";
 import { disableIssuerLookup, preferRoots } from "../../node/tlsIssuerCycles.ts";
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
@@ -9,6 +10,7 @@ import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { buildConnectOptions, getTrustHint } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
+import { setProgress } from "../terminal/progress.ts";
 
 /**
  * Socket idle timeout. It is long because the server writes the whole snapshot before sending the first byte.
@@ -22,9 +24,27 @@ const maxErrorBodyLength = 4096;
  * 300 ms.
  */
 const tooManyRequestsStatus = 429;
-const retryDelayMs = 1000;
-/** Maximum number of attempts when rate limited. Several hosts may be taking backups at the same time. */
+const internalErrorStatus = 500;
+const minRetryDelayMs = 1000;
+/** Maximum number of attempts per server. Several hosts may be taking backups at the same time. */
 const maxRequestAttempts = 4;
+
+/**
+ * ZooKeeper names a snapshot file after its zxid and writes it in place. A second snapshot at the same zxid,
+ * whether scheduled or requested, therefore truncates the file while the AdminServer is sending it.
+ */
+const overwrittenSnapshotHint = "check that no other backup of this server runs at the same time";
+
+/** A server's failure to provide a snapshot. The message names the server. */
+class DownloadError extends Error {
+  /** Whether another request to the same server may succeed. */
+  readonly isTransient: boolean;
+
+  constructor(message: string, isTransient = false) {
+    super(message);
+    this.isTransient = isTransient;
+  }
+}
 
 /** A snapshot being streamed from an AdminServer. */
 export interface AdminSnapshot {
@@ -41,6 +61,9 @@ export interface AdminSnapshot {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
+/** Reads and verifies a snapshot. If it is invalid, rejects with the error of `loadSnapshot`. */
+type SnapshotConsumer<T> = (snapshot: AdminSnapshot) => Promise<T>;
+
 /** Returns whether a source is an AdminServer URL or a comma-separated list of them. */
 export function isAdminUrl(source: string): boolean {
   return /^https?:\/\//.test(source);
@@ -52,14 +75,16 @@ export function redactSource(source: string): string {
 }
 
 /**
- * Requests a snapshot from each AdminServer in turn until one sends it, using the credentials from the
- * connection options. Rejects with a `ZabraError` that includes each server's error.
+ * Requests a snapshot from each AdminServer in turn until one sends a valid snapshot, using the credentials
+ * from the connection options. Resolves with the result of `load`, which may be called several times. Rejects
+ * with a `ZabraError` that includes each server's error.
  */
-export async function requestSnapshot(
+export async function downloadSnapshot<T>(
   addresses: string,
   connectionArgs: ConnectionArgs,
+  load: SnapshotConsumer<T>,
   signal?: AbortSignal,
-): Promise<AdminSnapshot> {
+): Promise<T> {
   const { auth = [], tls } = buildConnectOptions(connectionArgs);
   const credential = auth.find(({ scheme }) => ["digest", "ip", "x509"].includes(scheme));
   const { ca, cert, key, anyName: shouldSkipHostnameCheck } = typeof tls === "object" ? tls : {};
@@ -79,10 +104,11 @@ export async function requestSnapshot(
   const addressList = addresses.split(",").filter((address) => address.trim() !== "");
   for (const address of addressList.length === 0 ? [addresses] : addressList)
     try {
-      return await requestSnapshotFrom(address.trim().replace(/(?<!\/)\/+$/, ""), options);
+      return await downloadWithRetries(address.trim().replace(/(?<!\/)\/+$/, ""), options, load);
     } catch (error) {
       signal?.throwIfAborted();
-      failures.push(`${redactSource(address.trim())} ${getErrorMessage(error)}`);
+      if (!(error instanceof DownloadError)) throw error;
+      failures.push(error.message);
     }
   throw new ZabraError(failures.join("; "), "", { code: "FAILED" });
 }
@@ -96,30 +122,66 @@ function formatAuthorizationHeader({ scheme, auth }: { scheme: string; auth: str
   return `digest ${typeof auth === "string" ? auth : Buffer.from(auth).toString("utf8")}`;
 }
 
-async function requestSnapshotFrom(
+/** Downloads a snapshot from one server, and retries after a transient failure. */
+async function downloadWithRetries<T>(
   address: string,
   options: RequestOptions,
-  attempt = 1,
-): Promise<AdminSnapshot> {
+  load: SnapshotConsumer<T>,
+): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    const startMs = monotonicMs();
+    try {
+      return await downloadOnce(address, options, load);
+    } catch (error) {
+      if (!(error instanceof DownloadError) || !error.isTransient || attempt === maxRequestAttempts)
+        throw error;
+      // Let a concurrent backup finish, or the two would keep overwriting each other's snapshot.
+      const delayMs = minRetryDelayMs + 2 * (monotonicMs() - startMs);
+      setProgress(`${error.message}; retrying after ${Math.round(delayMs / 1000)} s`);
+      await delay(delayMs, undefined, { signal: options.signal });
+    }
+  }
+}
+
+async function downloadOnce<T>(
+  addressWithCredentials: string,
+  options: RequestOptions,
+  load: SnapshotConsumer<T>,
+): Promise<T> {
+  const address = redactSource(addressWithCredentials);
+  setProgress(`waiting for ${address} to write a snapshot`);
+  const response = await requestSnapshot(addressWithCredentials, options).catch((error: unknown) => {
+    throw new DownloadError(`${address} ${getErrorMessage(error)}`);
+  });
+  try {
+    const { statusCode = 0, headers } = response;
+    if (statusCode === internalErrorStatus && headers["snapshot_size"] === "0")
+      throw new DownloadError(`${address} wrote an empty snapshot; ${overwrittenSnapshotHint}`, true);
+    if (statusCode !== 200)
+      throw new DownloadError(
+        `${address} ${await describeErrorResponse(response, statusCode)}`,
+        statusCode === tooManyRequestsStatus,
+      );
+    const zxid = parseHex(String(headers["last_zxid"] ?? "").toLowerCase());
+    if (zxid === null)
+      throw new DownloadError(
+        `${address} did not return a snapshot; expected the AdminServer of ZooKeeper 3.9 or Zabra`,
+      );
+    const totalBytes = Number(headers["content-length"] ?? headers["snapshot_size"] ?? 0);
+    return await load({ address, zxid, totalBytes, chunks: readBody(response, address) });
+  } catch (error) {
+    if (!(error instanceof ZabraError && error.cause instanceof SnapshotError)) throw error;
+    throw new DownloadError(`${error.message}; ${overwrittenSnapshotHint}`, true);
+  } finally {
+    response.destroy();
+  }
+}
+
+async function requestSnapshot(address: string, options: RequestOptions): Promise<IncomingMessage> {
   const url = URL.parse(address);
   if (url === null) throw new Error("is not a valid URL; use a URL such as http://127.0.0.1:8080");
   const baseUrl = url.pathname === "/" ? `${address}/commands` : address;
-  const response = await httpGet(`${baseUrl}/snapshot?streaming=true`, options);
-  const { statusCode = 0, headers } = response;
-  if (statusCode === tooManyRequestsStatus && attempt < maxRequestAttempts) {
-    response.destroy();
-    await delay(retryDelayMs, undefined, { signal: options.signal });
-    return requestSnapshotFrom(address, options, attempt + 1);
-  }
-  if (statusCode !== 200) throw new Error(await describeErrorResponse(response, statusCode));
-  const zxid = parseHex(String(headers["last_zxid"] ?? "").toLowerCase());
-  if (zxid === null) {
-    response.destroy();
-    throw new Error("did not return a snapshot; expected the AdminServer of ZooKeeper 3.9 or Zabra");
-  }
-  const totalBytes = Number(headers["content-length"] ?? headers["snapshot_size"] ?? 0);
-  const redactedAddress = redactSource(address);
-  return { address: redactedAddress, zxid, totalBytes, chunks: readBody(response, redactedAddress) };
+  return httpGet(`${baseUrl}/snapshot?streaming=true`, options);
 }
 
 function httpGet(address: string, options: RequestOptions): Promise<IncomingMessage> {
@@ -151,9 +213,13 @@ function describeConnectionError(error: unknown): string {
 async function describeErrorResponse(response: IncomingMessage, status: number): Promise<string> {
   response.setEncoding("utf8");
   let body = "";
-  for await (const chunk of response as AsyncIterable<string>) {
-    body += chunk;
-    if (body.length > maxErrorBodyLength) break;
+  try {
+    for await (const chunk of response as AsyncIterable<string>) {
+      body += chunk;
+      if (body.length > maxErrorBodyLength) break;
+    }
+  } catch {
+    // If the connection is lost, the status still describes the error.
   }
   const errorMessage = /"error"\s*:\s*"((?:[^"\\]|\\.)*)"/.exec(body)?.[1];
   const hint =
@@ -168,10 +234,8 @@ async function* readBody(response: IncomingMessage, address: string): AsyncGener
   try {
     yield* response as AsyncIterable<Uint8Array>;
   } catch (error) {
-    throw new ZabraError(
+    throw new DownloadError(
       `${address}: connection lost during the snapshot transfer: ${getErrorMessage(error)}`,
-      "",
-      { code: "FAILED", cause: error },
     );
   }
 }

@@ -20,7 +20,7 @@ import { chooseBackup } from "../backup/catalog/chooseBackup.ts";
 import { findBackupDirs, parseBackupTime } from "../backup/catalog/listBackups.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { findDataDir, hasLogs, loadDataDir } from "../storedData/dataDirLoader.ts";
-import { isAdminUrl, redactSource, requestSnapshot } from "../storedData/downloadSnapshot.ts";
+import { downloadSnapshot, isAdminUrl, redactSource } from "../storedData/downloadSnapshot.ts";
 import { findObserverDirectory } from "../storedData/observerStaleness.ts";
 import {
   findZxidAtTime,
@@ -29,7 +29,6 @@ import {
   type RecoveryTarget,
 } from "../storedData/pointInTime.ts";
 import { loadSnapshot, type StoredState } from "../storedData/snapshotLoader.ts";
-import { setProgress } from "../terminal/progress.ts";
 
 /** Specifies where to load a `StoredState` from, and up to which point in time. */
 export interface StateSource {
@@ -70,11 +69,12 @@ async function loadFromSource(source: StateSource, listener: LoadListener): Prom
   if (isAdminUrl(location)) {
     rejectRecoveryTarget(location, target);
     rejectLogsOption(location, logs);
-    setProgress(`waiting for ${redactSource(location)} to write a snapshot`);
-    const { address, chunks, totalBytes } = await requestSnapshot(location, connectionArgs);
-    const iterator = chunks[Symbol.asyncIterator]();
-    const readChunk = async (): Promise<Uint8Array | null> => (await iterator.next()).value ?? null;
-    return checkDigest(location, await loadSnapshot(address, readChunk, totalBytes), printWarning);
+    const state = await downloadSnapshot(location, connectionArgs, ({ address, chunks, totalBytes }) => {
+      const iterator = chunks[Symbol.asyncIterator]();
+      const readChunk = async (): Promise<Uint8Array | null> => (await iterator.next()).value ?? null;
+      return loadSnapshot(address, readChunk, totalBytes);
+    });
+    return checkDigest(location, state, printWarning);
   }
   const stats = await stat(location).catch((error: unknown) => {
     throw createReadError(location, error);

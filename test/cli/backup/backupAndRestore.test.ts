@@ -11,7 +11,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { createServer, type Server } from "node:http";
+import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -410,9 +410,32 @@ describe("the backup and restore tooling", function () {
     let respond: (send: (chunk?: Buffer) => void, disconnect: () => void) => void;
 
     let remainingRejections = 0;
+    /** Handlers for the next requests, in order. Later requests are handled by `respond`. */
+    let nextHandlers: ((response: ServerResponse) => void)[] = [];
+
+    /** What ZooKeeper sends if another snapshot with the same zxid overwrites the file that it is sending. */
+    const sendOverwritten = {
+      "a truncated snapshot": (response: ServerResponse) => {
+        const { none } = loadValidBackups();
+        response.writeHead(200, { last_zxid: "0x59", snapshot_size: none.length });
+        response.end(none.subarray(0, none.length / 2));
+      },
+      "an empty snapshot": (response: ServerResponse) =>
+        void response.writeHead(200, { last_zxid: "0x59", snapshot_size: 1000 }).end(),
+      "status 500 for an empty snapshot": (response: ServerResponse) =>
+        void response.writeHead(500, { last_zxid: "0x59", snapshot_size: 0 }).end('{"error":null}'),
+    };
+
+    const sendValid: typeof respond = (send) => {
+      send(loadValidBackups().none);
+      send();
+    };
 
     beforeEach(async () => {
+      nextHandlers = [];
       mockAdminServer = createServer((_request, response) => {
+        const handler = nextHandlers.shift();
+        if (handler !== undefined) return handler(response);
         if (remainingRejections-- > 0) return void response.writeHead(429).end("{}");
         const { length } = loadValidBackups().none;
         response.writeHead(200, { last_zxid: "0x59", "content-length": length });
@@ -432,15 +455,52 @@ describe("the backup and restore tooling", function () {
     });
 
     it("retries when the server rate-limits snapshot requests", async () => {
-      respond = (send) => {
-        send(loadValidBackups().none);
-        send();
-      };
+      respond = sendValid;
       remainingRejections = 3;
       const { code, stderr } = await runCli("backup", backupsDir, "--from", adminUrl);
       expect(code, stderr).to.equal(0);
       remainingRejections = 4;
       expect((await runCli("backup", backupsDir, "--from", adminUrl)).stderr).to.include("status 429");
+    });
+
+    for (const [description, handler] of Object.entries(sendOverwritten))
+      it(`requests another snapshot after ${description}`, async () => {
+        respond = sendValid;
+        nextHandlers = [handler];
+        const backup = await runCli("backup", backupsDir, "--from", adminUrl, "--gzip");
+        expect(backup.code, backup.stderr).to.equal(0);
+        nextHandlers = [handler];
+        const exported = await runCli("export", adminUrl);
+        expect(exported.code, exported.stderr).to.equal(0);
+        expect(exported.stdout).to.equal((await runCli("export", backupsDir)).stdout);
+      });
+
+    it("does not retry after any other server error", async () => {
+      respond = sendValid;
+      nextHandlers = [(response) => void response.writeHead(500).end('{"error":null}')];
+      const { code, stderr } = await runCli("backup", backupsDir, "--from", adminUrl);
+      expect(code).to.equal(1);
+      expect(stderr).to.include("status 500");
+    });
+
+    it("tries the next server if a server provides no valid snapshot", async () => {
+      const sources = `${adminUrl},http://127.0.0.1:${server.adminPort}`;
+      const responders: (typeof respond)[] = [
+        (send) => {
+          send(Buffer.alloc(loadValidBackups().none.length));
+          send();
+        },
+        (send, disconnect) => {
+          send(loadValidBackups().none.subarray(0, 100));
+          setImmediate(disconnect);
+        },
+      ];
+      await zk.create("/from-second-server");
+      for (respond of responders) {
+        const { code, stdout, stderr } = await runCli("export", sources, ...authArgs);
+        expect(code, stderr).to.equal(0);
+        expect(stdout).to.include("/from-second-server");
+      }
     });
 
     it("leaves no partial backup if the connection drops", async () => {
@@ -494,10 +554,7 @@ describe("the backup and restore tooling", function () {
       killedRun.child.kill("SIGKILL");
       await killedRun.result;
       expect(readdirSync(backupsDir).filter((name) => !name.startsWith(".unfinished"))).to.deep.equal([]);
-      respond = (send) => {
-        send(loadValidBackups().none);
-        send();
-      };
+      respond = sendValid;
       const { stdout } = await runCli("backup", backupsDir, "--from", adminUrl);
       expect(readdirSync(backupsDir).map((name) => join(backupsDir, name))).to.deep.equal([stdout.trim()]);
     });
