@@ -44,7 +44,10 @@ describe("certificates on the command line", () => {
     };
     const attempts = [
       openConnection(args).then((client) => client.close()),
-      downloadSnapshot(`https://127.0.0.1:${server.adminPort}`, args, ({ chunks }) => buffer(chunks)),
+      downloadSnapshot(`https://127.0.0.1:${server.adminPort}`, args, {
+        load: ({ chunks }) => buffer(chunks),
+        onWarning: expect.fail,
+      }),
     ];
     return Promise.all(attempts.map((attempt) => attempt.then(() => "ok", String)));
   }

@@ -137,7 +137,7 @@ async function writeBackup(
     const dataDir = join(dir, "version-2");
     await mkdir(dataDir);
     const { state, completeZxid } = isAdminUrl(options.source)
-      ? await captureFromAdminServer(options, dataDir, signal)
+      ? await captureFromAdminServer(options, dataDir, signal, onWarning)
       : await captureFromDataDir(options, dataDir, signal, onWarning);
     const sequenceNumber = 1 + ((await listBackups(backupsDir)).at(0)?.number ?? 0);
     const shouldRejectStale = options.hasRetention === true && !isAdminUrl(source);
@@ -290,6 +290,7 @@ async function captureFromAdminServer(
   { source, connectionArgs, gzip }: BackupOptions,
   dataDir: string,
   signal: AbortSignal,
+  onWarning: (message: string) => void,
 ): Promise<CapturedState> {
   const deadlineMs = monotonicMs() + snapshotRetryTimeoutMs;
   const partialPath = join(dataDir, "part");
@@ -301,12 +302,11 @@ async function captureFromAdminServer(
     return { state, completeZxid: snapshot.zxid, fileName: formatSnapshotName(snapshot.zxid, compression) };
   };
   for (let attempt = 1; ; attempt++) {
-    const { state, completeZxid, fileName } = await downloadSnapshot(
-      source,
-      connectionArgs,
-      saveAndLoad,
+    const { state, completeZxid, fileName } = await downloadSnapshot(source, connectionArgs, {
+      load: saveAndLoad,
+      onWarning,
       signal,
-    );
+    });
     if (!state.isExact && attempt < maxSnapshotAttempts && monotonicMs() < deadlineMs) {
       await delay(snapshotRetryDelayMs, undefined, { signal });
       continue;

@@ -1,3 +1,4 @@
+import { randomInt } from "node:crypto";
 import { request as requestHttp, type IncomingMessage } from "node:http";
 import { request as requestHttps, type RequestOptions } from "node:https";
 import { parseHex } from "../../../protocol/zxidAndHex.ts";
@@ -30,19 +31,22 @@ const minRetryDelayMs = 1000;
 const maxRequestAttempts = 4;
 
 /**
- * ZooKeeper names a snapshot file after its zxid and writes it in place. A second snapshot at the same zxid,
- * whether scheduled or requested, therefore truncates the file while the AdminServer is sending it.
+ * Why a server did not provide a snapshot:
+ * - unavailable: the server is unreachable or rejected the request.
+ * - rateLimited: the server has just sent another snapshot.
+ * - interrupted: the connection was lost during the transfer.
+ * - invalid: the snapshot is incomplete or corrupt. ZooKeeper names the file after its zxid and writes it in
+ *   place, so a second snapshot at the same zxid truncates the file that the AdminServer is sending.
  */
-const overwrittenSnapshotHint = "check that no other backup of this server runs at the same time";
+type FailureKind = "unavailable" | "rateLimited" | "interrupted" | "invalid";
 
 /** A server's failure to provide a snapshot. The message names the server. */
 class DownloadError extends Error {
-  /** Whether another request to the same server may succeed. */
-  readonly isTransient: boolean;
+  readonly kind: FailureKind;
 
-  constructor(message: string, isTransient = false) {
+  constructor(kind: FailureKind, message: string) {
     super(message);
-    this.isTransient = isTransient;
+    this.kind = kind;
   }
 }
 
@@ -57,12 +61,20 @@ export interface AdminSnapshot {
   readonly zxid: bigint;
   /** Length of the stream in bytes, or 0 if the server does not report it. */
   readonly totalBytes: number;
-  /** The snapshot's chunks. Iteration throws if the connection is lost. */
+  /** The snapshot's chunks. Iteration throws if the transfer is incomplete. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-/** Reads and verifies a snapshot. If it is invalid, rejects with the error of `loadSnapshot`. */
-type SnapshotConsumer<T> = (snapshot: AdminSnapshot) => Promise<T>;
+interface DownloadOptions<T> {
+  /**
+   * Reads and verifies a snapshot, and may be called several times. If the snapshot is invalid, rejects with
+   * the error of `loadSnapshot`.
+   */
+  readonly load: (snapshot: AdminSnapshot) => Promise<T>;
+  /** Called if a download from one server failed, and another server provided the snapshot. */
+  readonly onWarning: (message: string) => void;
+  readonly signal?: AbortSignal;
+}
 
 /** Returns whether a source is an AdminServer URL or a comma-separated list of them. */
 export function isAdminUrl(source: string): boolean {
@@ -76,15 +88,34 @@ export function redactSource(source: string): string {
 
 /**
  * Requests a snapshot from each AdminServer in turn until one sends a valid snapshot, using the credentials
- * from the connection options. Resolves with the result of `load`, which may be called several times. Rejects
- * with a `ZabraError` that includes each server's error.
+ * from the connection options. Resolves with the result of `load`. Rejects with a `ZabraError` that includes
+ * each server's errors.
  */
 export async function downloadSnapshot<T>(
   addresses: string,
   connectionArgs: ConnectionArgs,
-  load: SnapshotConsumer<T>,
-  signal?: AbortSignal,
+  { load, onWarning, signal }: DownloadOptions<T>,
 ): Promise<T> {
+  const options = { ...buildRequestOptions(connectionArgs), signal };
+  const failures: string[] = [];
+  const failedDownloads: string[] = [];
+  const addressList = addresses.split(",").filter((address) => address.trim() !== "");
+  for (const rawAddress of addressList.length === 0 ? [addresses] : addressList) {
+    const address = rawAddress.trim().replace(/(?<!\/)\/+$/, "");
+    const outcome = await downloadWithRetries(() => downloadOnce(address, options, load), signal);
+    if ("result" in outcome) {
+      for (const message of failedDownloads) onWarning(`${message}; used ${redactSource(address)} instead`);
+      return outcome.result;
+    }
+    const message = describeFailedAttempts(outcome.errors);
+    failures.push(message);
+    if (outcome.errors.some(({ kind }) => kind === "invalid" || kind === "interrupted"))
+      failedDownloads.push(message);
+  }
+  throw new ZabraError(failures.join("; "), "", { code: "FAILED" });
+}
+
+function buildRequestOptions(connectionArgs: ConnectionArgs): RequestOptions {
   const { auth = [], tls } = buildConnectOptions(connectionArgs);
   const credential = auth.find(({ scheme }) => ["digest", "ip", "x509"].includes(scheme));
   const { ca, cert, key, anyName: shouldSkipHostnameCheck } = typeof tls === "object" ? tls : {};
@@ -93,24 +124,12 @@ export async function downloadSnapshot<T>(
     ...(ca === undefined ? {} : { ca: preferRoots(ca) }),
     ...(cert === undefined ? {} : { cert, key }),
   };
-  const options: RequestOptions = {
+  return {
     headers: credential === undefined ? {} : { authorization: formatAuthorizationHeader(credential) },
     agent: false,
-    signal,
     ...withClientSecurityLevel(tlsOptions),
     checkServerIdentity: shouldSkipHostnameCheck === true ? () => undefined : checkServerIdentity,
   };
-  const failures: string[] = [];
-  const addressList = addresses.split(",").filter((address) => address.trim() !== "");
-  for (const address of addressList.length === 0 ? [addresses] : addressList)
-    try {
-      return await downloadWithRetries(address.trim().replace(/(?<!\/)\/+$/, ""), options, load);
-    } catch (error) {
-      signal?.throwIfAborted();
-      if (!(error instanceof DownloadError)) throw error;
-      failures.push(error.message);
-    }
-  throw new ZabraError(failures.join("; "), "", { code: "FAILED" });
 }
 
 /**
@@ -122,56 +141,66 @@ function formatAuthorizationHeader({ scheme, auth }: { scheme: string; auth: str
   return `digest ${typeof auth === "string" ? auth : Buffer.from(auth).toString("utf8")}`;
 }
 
-/** Downloads a snapshot from one server, and retries after a transient failure. */
+/** Repeats a download after a transient failure. Resolves with its result, or with each attempt's error. */
 async function downloadWithRetries<T>(
-  address: string,
-  options: RequestOptions,
-  load: SnapshotConsumer<T>,
-): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
+  download: () => Promise<T>,
+  signal: AbortSignal | undefined,
+): Promise<{ result: T } | { errors: DownloadError[] }> {
+  const errors: DownloadError[] = [];
+  for (;;) {
     const startMs = monotonicMs();
     try {
-      return await downloadOnce(address, options, load);
+      return { result: await download() };
     } catch (error) {
-      if (!(error instanceof DownloadError) || !error.isTransient || attempt === maxRequestAttempts)
-        throw error;
+      signal?.throwIfAborted();
+      if (!(error instanceof DownloadError)) throw error;
+      errors.push(error);
+      if (!isTransient(error) || errors.length === maxRequestAttempts) return { errors };
       // Let a concurrent backup finish, or the two would keep overwriting each other's snapshot.
-      const delayMs = minRetryDelayMs + 2 * (monotonicMs() - startMs);
+      const delayMs = randomInt(minRetryDelayMs, 2 * minRetryDelayMs) + 2 * (monotonicMs() - startMs);
       setProgress(`${error.message}; retrying after ${Math.round(delayMs / 1000)} s`);
-      await delay(delayMs, undefined, { signal: options.signal });
+      await delay(delayMs, undefined, { signal });
     }
   }
+}
+
+function isTransient({ kind }: DownloadError): boolean {
+  return kind === "rateLimited" || kind === "invalid";
+}
+
+/** Describes the first and the last of one server's failed attempts, which may have different causes. */
+function describeFailedAttempts(errors: readonly DownloadError[]): string {
+  const [first, last] = [errors[0], errors[errors.length - 1]];
+  if (isTransient(last))
+    return `${last.message} (attempt ${errors.length} of ${maxRequestAttempts}); check that no other backup of this server runs at the same time`;
+  return first === last ? first.message : `${first.message}; on a later attempt, ${last.message}`;
 }
 
 async function downloadOnce<T>(
   addressWithCredentials: string,
   options: RequestOptions,
-  load: SnapshotConsumer<T>,
+  load: DownloadOptions<T>["load"],
 ): Promise<T> {
   const address = redactSource(addressWithCredentials);
   setProgress(`waiting for ${address} to write a snapshot`);
   const response = await requestSnapshot(addressWithCredentials, options).catch((error: unknown) => {
-    throw new DownloadError(`${address} ${getErrorMessage(error)}`);
+    throw new DownloadError("unavailable", `${address} ${getErrorMessage(error)}`);
   });
   try {
-    const { statusCode = 0, headers } = response;
+    const { statusCode, headers } = response;
     if (statusCode === internalErrorStatus && headers["snapshot_size"] === "0")
-      throw new DownloadError(`${address} wrote an empty snapshot; ${overwrittenSnapshotHint}`, true);
-    if (statusCode !== 200)
-      throw new DownloadError(
-        `${address} ${await describeErrorResponse(response, statusCode)}`,
-        statusCode === tooManyRequestsStatus,
-      );
-    const zxid = parseHex(String(headers["last_zxid"] ?? "").toLowerCase());
+      throw new DownloadError("invalid", `${address} wrote an empty snapshot`);
+    const zxid = statusCode === 200 ? parseHex(String(headers["last_zxid"] ?? "").toLowerCase()) : null;
     if (zxid === null)
       throw new DownloadError(
-        `${address} did not return a snapshot; expected the AdminServer of ZooKeeper 3.9 or Zabra`,
+        statusCode === tooManyRequestsStatus ? "rateLimited" : "unavailable",
+        `${address} ${await describeErrorResponse(response)}`,
       );
     const totalBytes = Number(headers["content-length"] ?? headers["snapshot_size"] ?? 0);
-    return await load({ address, zxid, totalBytes, chunks: readBody(response, address) });
+    return await load({ address, zxid, totalBytes, chunks: readBody(response, address, totalBytes) });
   } catch (error) {
-    if (!(error instanceof ZabraError && error.cause instanceof SnapshotError)) throw error;
-    throw new DownloadError(`${error.message}; ${overwrittenSnapshotHint}`, true);
+    const isInvalid = error instanceof ZabraError && error.cause instanceof SnapshotError;
+    throw isInvalid ? new DownloadError("invalid", error.message) : error;
   } finally {
     response.destroy();
   }
@@ -187,9 +216,11 @@ async function requestSnapshot(address: string, options: RequestOptions): Promis
 function httpGet(address: string, options: RequestOptions): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const sendRequest = address.startsWith("https:") ? requestHttps : requestHttp;
-    const request = sendRequest(address, options, resolve).on("socket", disableIssuerLookup);
+    let response: IncomingMessage | undefined;
+    const request = sendRequest(address, options, (message) => resolve((response = message)));
+    request.on("socket", disableIssuerLookup);
     request.setTimeout(idleTimeoutMs, () =>
-      request.destroy(new Error(`did not respond for ${idleTimeoutMs / 60_000} minutes`)),
+      (response ?? request).destroy(new Error(`did not respond for ${idleTimeoutMs / 60_000} minutes`)),
     );
     request.on("error", (error) => reject(new Error(describeConnectionError(error), { cause: error })));
     request.end();
@@ -210,7 +241,9 @@ function describeConnectionError(error: unknown): string {
   return `did not respond: ${text}`;
 }
 
-async function describeErrorResponse(response: IncomingMessage, status: number): Promise<string> {
+/** Describes a response that is not a snapshot. */
+async function describeErrorResponse(response: IncomingMessage): Promise<string> {
+  const { statusCode: status = 0 } = response;
   response.setEncoding("utf8");
   let body = "";
   try {
@@ -222,6 +255,9 @@ async function describeErrorResponse(response: IncomingMessage, status: number):
     // If the connection is lost, the status still describes the error.
   }
   const errorMessage = /"error"\s*:\s*"((?:[^"\\]|\\.)*)"/.exec(body)?.[1];
+  // A ZooKeeper server that is starting or has no quorum reports that error with status 200.
+  if (status === 200)
+    return `did not return a snapshot${errorMessage === undefined ? "; expected the AdminServer of ZooKeeper 3.9 or Zabra" : `: ${errorMessage}`}`;
   const hint =
     status === 401 || status === 403
       ? "; authenticate as a superuser with --auth digest:super:<password>, or, if the root ACL is open, " +
@@ -230,12 +266,27 @@ async function describeErrorResponse(response: IncomingMessage, status: number):
   return `rejected the request with status ${status}${errorMessage === undefined ? "" : `: ${errorMessage}`}${hint}`;
 }
 
-async function* readBody(response: IncomingMessage, address: string): AsyncGenerator<Uint8Array, undefined> {
+async function* readBody(
+  response: IncomingMessage,
+  address: string,
+  totalBytes: number,
+): AsyncGenerator<Uint8Array, undefined> {
+  let receivedBytes = 0;
   try {
-    yield* response as AsyncIterable<Uint8Array>;
+    for await (const chunk of response as AsyncIterable<Uint8Array>) {
+      receivedBytes += chunk.length;
+      yield chunk;
+    }
   } catch (error) {
     throw new DownloadError(
+      "interrupted",
       `${address}: connection lost during the snapshot transfer: ${getErrorMessage(error)}`,
     );
   }
+  // ZooKeeper sends no Content-Length, so the response also appears complete if the server stops.
+  if (receivedBytes < totalBytes)
+    throw new DownloadError(
+      "invalid",
+      `${address} sent only ${receivedBytes} of the snapshot's ${totalBytes} bytes`,
+    );
 }

@@ -69,10 +69,13 @@ async function loadFromSource(source: StateSource, listener: LoadListener): Prom
   if (isAdminUrl(location)) {
     rejectRecoveryTarget(location, target);
     rejectLogsOption(location, logs);
-    const state = await downloadSnapshot(location, connectionArgs, ({ address, chunks, totalBytes }) => {
-      const iterator = chunks[Symbol.asyncIterator]();
-      const readChunk = async (): Promise<Uint8Array | null> => (await iterator.next()).value ?? null;
-      return loadSnapshot(address, readChunk, totalBytes);
+    const state = await downloadSnapshot(location, connectionArgs, {
+      load({ address, chunks, totalBytes }) {
+        const iterator = chunks[Symbol.asyncIterator]();
+        const readChunk = async (): Promise<Uint8Array | null> => (await iterator.next()).value ?? null;
+        return loadSnapshot(address, readChunk, totalBytes);
+      },
+      onWarning: printWarning,
     });
     return checkDigest(location, state, printWarning);
   }

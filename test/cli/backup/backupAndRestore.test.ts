@@ -460,7 +460,9 @@ describe("the backup and restore tooling", function () {
       const { code, stderr } = await runCli("backup", backupsDir, "--from", adminUrl);
       expect(code, stderr).to.equal(0);
       remainingRejections = 4;
-      expect((await runCli("backup", backupsDir, "--from", adminUrl)).stderr).to.include("status 429");
+      expect((await runCli("backup", backupsDir, "--from", adminUrl)).stderr).to.include(
+        "status 429 (attempt 4 of 4); check that no other backup",
+      );
     });
 
     for (const [description, handler] of Object.entries(sendOverwritten))
@@ -500,7 +502,30 @@ describe("the backup and restore tooling", function () {
         const { code, stdout, stderr } = await runCli("export", sources, ...authArgs);
         expect(code, stderr).to.equal(0);
         expect(stdout).to.include("/from-second-server");
+        expect(stderr)
+          .to.include(adminUrl)
+          .and.include(`; used http://127.0.0.1:${server.adminPort} instead`);
       }
+    });
+
+    it("reports an incomplete download if the server then stops", async () => {
+      nextHandlers = [
+        (response) => {
+          sendOverwritten["a truncated snapshot"](response);
+          mockAdminServer.close();
+        },
+      ];
+      const { code, stderr } = await runCli("backup", backupsDir, "--from", adminUrl);
+      expect(code).to.equal(1);
+      expect(stderr).to.match(/sent only \d+ of the snapshot's \d+ bytes; on a later attempt, \S+ refused/);
+    });
+
+    it("reports the error that ZooKeeper returns with status 200", async () => {
+      const error = "This ZooKeeper instance is not currently serving requests";
+      nextHandlers = [(response) => void response.end(JSON.stringify({ command: "snapshot", error }))];
+      const { code, stderr } = await runCli("backup", backupsDir, "--from", adminUrl);
+      expect(code).to.equal(1);
+      expect(stderr).to.include(`did not return a snapshot: ${error}\n`);
     });
 
     it("leaves no partial backup if the connection drops", async () => {
@@ -558,6 +583,18 @@ describe("the backup and restore tooling", function () {
       const { stdout } = await runCli("backup", backupsDir, "--from", adminUrl);
       expect(readdirSync(backupsDir).map((name) => join(backupsDir, name))).to.deep.equal([stdout.trim()]);
     });
+  });
+
+  it("does not print a znode's data if the length of its path is corrupt", async () => {
+    await zk.create("/app", "secret/value");
+    const backupDir = (await runCli("backup", backupsDir, "--from", adminUrl, ...authArgs)).stdout.trim();
+    const [name] = readdirSync(join(backupDir, "version-2"));
+    const bytes = readFileSync(join(backupDir, "version-2", name));
+    // Extend the path over the data, up to four zero bytes that are then read as the data's length.
+    bytes.writeInt32BE("/app".length + 4 + "secret/value".length + 8, bytes.indexOf("/app") - 4);
+    writeFileSync(join(tempDir, name), bytes);
+    const { stderr } = await runCli("export", join(tempDir, name));
+    expect(stderr).to.include("node /app… appears before its parent").and.not.include("secret");
   });
 
   it("exports a snapshot file in every supported compression format", async () => {

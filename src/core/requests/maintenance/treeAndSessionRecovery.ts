@@ -131,7 +131,8 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   addNode(node: SnapshotNode): void {
     if (!node.isAscii) this.#hasNonAsciiPaths = true;
     if (!this.#tree.load(node, this.shouldDeferDigests))
-      throw new SnapshotContentError(`node ${node.path} appears before its parent`);
+      // A path whose length is corrupt runs on into the znode's data, which must not appear in a message.
+      throw new SnapshotContentError(`node ${node.path.replace(/\0.*/s, "…")} appears before its parent`);
   }
 
   expectNodes(nodeCount: number): void {
