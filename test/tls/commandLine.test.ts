@@ -44,10 +44,7 @@ describe("certificates on the command line", () => {
     };
     const attempts = [
       openConnection(args).then((client) => client.close()),
-      downloadSnapshot(`https://127.0.0.1:${server.adminPort}`, args, {
-        load: ({ chunks }) => buffer(chunks),
-        onWarning: expect.fail,
-      }),
+      downloadSnapshot(`https://127.0.0.1:${server.adminPort}`, args, ({ chunks }) => buffer(chunks)),
     ];
     return Promise.all(attempts.map((attempt) => attempt.then(() => "ok", String)));
   }

@@ -14,7 +14,7 @@ import {
   findStaleReason,
   observerStateFileName,
 } from "../storedData/observerStaleness.ts";
-import { formatCount, withProgress } from "../terminal/progress.ts";
+import { formatCount, printMessage, withProgress } from "../terminal/progress.ts";
 import { awaitWithGracePeriod, createStopSignal } from "../transfer/interruption.ts";
 import { printBackups, type BackupResult } from "./catalog/listBackups.ts";
 import { applyRetention, deleteBackup, deleteHistory, type RetentionPolicy } from "./retentionAndDeletion.ts";
@@ -86,10 +86,6 @@ interface BackupTask {
   readonly retention: RetentionPolicy;
   /** Whether to print only warnings and errors. */
   readonly isQuiet: boolean;
-}
-
-function printMessage(line: string): void {
-  process.stderr.write(`${line}\n`);
 }
 
 async function runBackupTask(

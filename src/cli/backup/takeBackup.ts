@@ -302,15 +302,13 @@ async function captureFromAdminServer(
     return { state, completeZxid: snapshot.zxid, fileName: formatSnapshotName(snapshot.zxid, compression) };
   };
   for (let attempt = 1; ; attempt++) {
-    const { state, completeZxid, fileName } = await downloadSnapshot(source, connectionArgs, {
-      load: saveAndLoad,
-      onWarning,
-      signal,
-    });
+    const { result, warnings } = await downloadSnapshot(source, connectionArgs, saveAndLoad, signal);
+    const { state, completeZxid, fileName } = result;
     if (!state.isExact && attempt < maxSnapshotAttempts && monotonicMs() < deadlineMs) {
       await delay(snapshotRetryDelayMs, undefined, { signal });
       continue;
     }
+    for (const warning of warnings) onWarning(warning);
     await rename(partialPath, join(dataDir, fileName));
     return { state, completeZxid };
   }

@@ -30,24 +30,21 @@ const minRetryDelayMs = 1000;
 /** Maximum number of attempts per server. Several hosts may be taking backups at the same time. */
 const maxRequestAttempts = 4;
 
-/**
- * Why a server did not provide a snapshot:
- * - unavailable: the server is unreachable or rejected the request.
- * - rateLimited: the server has just sent another snapshot.
- * - interrupted: the connection was lost during the transfer.
- * - invalid: the snapshot is incomplete or corrupt. ZooKeeper names the file after its zxid and writes it in
- *   place, so a second snapshot at the same zxid truncates the file that the AdminServer is sending.
- */
-type FailureKind = "unavailable" | "rateLimited" | "interrupted" | "invalid";
+/** Matches a URL up to the end of its password, which may contain an unescaped slash or comma. */
+const credentialsPattern = /(https?:\/\/)(?:(?!https?:\/\/).)*@/gi;
 
 /** A server's failure to provide a snapshot. The message names the server. */
 class DownloadError extends Error {
-  readonly kind: FailureKind;
+  readonly isTransient: boolean = false;
+}
 
-  constructor(kind: FailureKind, message: string) {
-    super(message);
-    this.kind = kind;
-  }
+/**
+ * A rate-limited request or an invalid snapshot, after which another attempt may succeed. ZooKeeper names a
+ * snapshot file after its zxid and writes it in place, so a second snapshot at the same zxid truncates the
+ * file that the AdminServer is sending.
+ */
+class TransientDownloadError extends DownloadError {
+  override readonly isTransient = true;
 }
 
 /** A snapshot being streamed from an AdminServer. */
@@ -65,16 +62,11 @@ export interface AdminSnapshot {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-interface DownloadOptions<T> {
-  /**
-   * Reads and verifies a snapshot, and may be called several times. If the snapshot is invalid, rejects with
-   * the error of `loadSnapshot`.
-   */
-  readonly load: (snapshot: AdminSnapshot) => Promise<T>;
-  /** Called if a download from one server failed, and another server provided the snapshot. */
-  readonly onWarning: (message: string) => void;
-  readonly signal?: AbortSignal;
-}
+/**
+ * Reads and verifies a snapshot, and may be called several times. If the snapshot is invalid, rejects with
+ * the error of `loadSnapshot`.
+ */
+type SnapshotConsumer<T> = (snapshot: AdminSnapshot) => Promise<T>;
 
 /** Returns whether a source is an AdminServer URL or a comma-separated list of them. */
 export function isAdminUrl(source: string): boolean {
@@ -83,36 +75,40 @@ export function isAdminUrl(source: string): boolean {
 
 /** Removes the user names and passwords from the URLs in a source, so that it can be printed. */
 export function redactSource(source: string): string {
-  return isAdminUrl(source) ? source.replace(/(https?:\/\/)[^/]*@/g, "$1") : source;
+  return source.replace(credentialsPattern, "$1");
 }
 
 /**
  * Requests a snapshot from each AdminServer in turn until one sends a valid snapshot, using the credentials
- * from the connection options. Resolves with the result of `load`. Rejects with a `ZabraError` that includes
- * each server's errors.
+ * from the connection options. Resolves with the result of `load` and a warning for each server that failed.
+ * Rejects with a `ZabraError` that includes each server's errors.
  */
 export async function downloadSnapshot<T>(
   addresses: string,
   connectionArgs: ConnectionArgs,
-  { load, onWarning, signal }: DownloadOptions<T>,
-): Promise<T> {
+  load: SnapshotConsumer<T>,
+  signal?: AbortSignal,
+): Promise<{ result: T; warnings: string[] }> {
   const options = { ...buildRequestOptions(connectionArgs), signal };
   const failures: string[] = [];
-  const failedDownloads: string[] = [];
-  const addressList = addresses.split(",").filter((address) => address.trim() !== "");
-  for (const rawAddress of addressList.length === 0 ? [addresses] : addressList) {
-    const address = rawAddress.trim().replace(/(?<!\/)\/+$/, "");
-    const outcome = await downloadWithRetries(() => downloadOnce(address, options, load), signal);
+  for (const address of splitAddresses(addresses)) {
+    const outcome = await downloadWithRetries(address, options, load);
     if ("result" in outcome) {
-      for (const message of failedDownloads) onWarning(`${message}; used ${redactSource(address)} instead`);
-      return outcome.result;
+      const warnings = failures.map((failure) => `${failure}; used ${redactSource(address)} instead`);
+      return { result: outcome.result, warnings };
     }
-    const message = describeFailedAttempts(outcome.errors);
-    failures.push(message);
-    if (outcome.errors.some(({ kind }) => kind === "invalid" || kind === "interrupted"))
-      failedDownloads.push(message);
+    failures.push(describeFailedAttempts(outcome.errors));
   }
   throw new ZabraError(failures.join("; "), "", { code: "FAILED" });
+}
+
+/** Splits a comma-separated list of URLs. A comma in a password does not end the URL. */
+function splitAddresses(addresses: string): string[] {
+  return addresses
+    .replace(credentialsPattern, (credentials) => credentials.replaceAll(",", "%2C"))
+    .split(",")
+    .map((address) => address.trim().replace(/(?<!\/)\/+$/, ""))
+    .filter((address) => address !== "");
 }
 
 function buildRequestOptions(connectionArgs: ConnectionArgs): RequestOptions {
@@ -141,66 +137,66 @@ function formatAuthorizationHeader({ scheme, auth }: { scheme: string; auth: str
   return `digest ${typeof auth === "string" ? auth : Buffer.from(auth).toString("utf8")}`;
 }
 
-/** Repeats a download after a transient failure. Resolves with its result, or with each attempt's error. */
+/** Downloads a snapshot from one server. Resolves with the result of `load`, or with each attempt's error. */
 async function downloadWithRetries<T>(
-  download: () => Promise<T>,
-  signal: AbortSignal | undefined,
+  addressWithCredentials: string,
+  options: RequestOptions,
+  load: SnapshotConsumer<T>,
 ): Promise<{ result: T } | { errors: DownloadError[] }> {
+  const address = redactSource(addressWithCredentials);
   const errors: DownloadError[] = [];
   for (;;) {
+    setProgress(`waiting for ${address} to write a snapshot`);
     const startMs = monotonicMs();
+    let writeDurationMs = 0;
     try {
-      return { result: await download() };
+      const response = await requestSnapshot(addressWithCredentials, options).catch((error: unknown) => {
+        throw new DownloadError(`${address} ${getErrorMessage(error)}`);
+      });
+      writeDurationMs = monotonicMs() - startMs;
+      return { result: await loadResponse(response, address, load) };
     } catch (error) {
-      signal?.throwIfAborted();
+      options.signal?.throwIfAborted();
       if (!(error instanceof DownloadError)) throw error;
       errors.push(error);
-      if (!isTransient(error) || errors.length === maxRequestAttempts) return { errors };
+      if (!error.isTransient || errors.length === maxRequestAttempts) return { errors };
       // Let a concurrent backup finish, or the two would keep overwriting each other's snapshot.
-      const delayMs = randomInt(minRetryDelayMs, 2 * minRetryDelayMs) + 2 * (monotonicMs() - startMs);
+      const delayMs = randomInt(minRetryDelayMs, 2 * minRetryDelayMs) + 2 * writeDurationMs;
       setProgress(`${error.message}; retrying after ${Math.round(delayMs / 1000)} s`);
-      await delay(delayMs, undefined, { signal });
+      await delay(delayMs, undefined, { signal: options.signal });
     }
   }
-}
-
-function isTransient({ kind }: DownloadError): boolean {
-  return kind === "rateLimited" || kind === "invalid";
 }
 
 /** Describes the first and the last of one server's failed attempts, which may have different causes. */
 function describeFailedAttempts(errors: readonly DownloadError[]): string {
   const [first, last] = [errors[0], errors[errors.length - 1]];
-  if (isTransient(last))
-    return `${last.message} (attempt ${errors.length} of ${maxRequestAttempts}); check that no other backup of this server runs at the same time`;
-  return first === last ? first.message : `${first.message}; on a later attempt, ${last.message}`;
+  if (last.isTransient)
+    return (
+      `${last.message} (attempt ${errors.length} of ${maxRequestAttempts}); check that no other backup of ` +
+      "this server runs at the same time"
+    );
+  return errors.length === 1 ? first.message : `${first.message}; on a later attempt, ${last.message}`;
 }
 
-async function downloadOnce<T>(
-  addressWithCredentials: string,
-  options: RequestOptions,
-  load: DownloadOptions<T>["load"],
+async function loadResponse<T>(
+  response: IncomingMessage,
+  address: string,
+  load: SnapshotConsumer<T>,
 ): Promise<T> {
-  const address = redactSource(addressWithCredentials);
-  setProgress(`waiting for ${address} to write a snapshot`);
-  const response = await requestSnapshot(addressWithCredentials, options).catch((error: unknown) => {
-    throw new DownloadError("unavailable", `${address} ${getErrorMessage(error)}`);
-  });
   try {
     const { statusCode, headers } = response;
+    if (statusCode === tooManyRequestsStatus)
+      throw new TransientDownloadError(`${address} rejected the request with status ${statusCode}`);
     if (statusCode === internalErrorStatus && headers["snapshot_size"] === "0")
-      throw new DownloadError("invalid", `${address} wrote an empty snapshot`);
+      throw new TransientDownloadError(`${address} wrote an empty snapshot`);
     const zxid = statusCode === 200 ? parseHex(String(headers["last_zxid"] ?? "").toLowerCase()) : null;
-    if (zxid === null)
-      throw new DownloadError(
-        statusCode === tooManyRequestsStatus ? "rateLimited" : "unavailable",
-        `${address} ${await describeErrorResponse(response)}`,
-      );
+    if (zxid === null) throw new DownloadError(`${address} ${await describeErrorResponse(response)}`);
     const totalBytes = Number(headers["content-length"] ?? headers["snapshot_size"] ?? 0);
     return await load({ address, zxid, totalBytes, chunks: readBody(response, address, totalBytes) });
   } catch (error) {
     const isInvalid = error instanceof ZabraError && error.cause instanceof SnapshotError;
-    throw isInvalid ? new DownloadError("invalid", error.message) : error;
+    throw isInvalid ? new TransientDownloadError(error.message) : error;
   } finally {
     response.destroy();
   }
@@ -279,14 +275,12 @@ async function* readBody(
     }
   } catch (error) {
     throw new DownloadError(
-      "interrupted",
       `${address}: connection lost during the snapshot transfer: ${getErrorMessage(error)}`,
     );
   }
   // ZooKeeper sends no Content-Length, so the response also appears complete if the server stops.
   if (receivedBytes < totalBytes)
-    throw new DownloadError(
-      "invalid",
+    throw new TransientDownloadError(
       `${address} sent only ${receivedBytes} of the snapshot's ${totalBytes} bytes`,
     );
 }

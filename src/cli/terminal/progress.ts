@@ -6,6 +6,8 @@ const nonTtyIntervalMs = 10_000;
 
 /** The current progress message. It is global because a process has only one stderr. */
 let currentMessage = "";
+/** Whether the terminal's current line shows progress. */
+let isDisplayed = false;
 
 /**
  * Sets the progress message for the task that `withProgress` is running. The text must be a single line.
@@ -21,7 +23,6 @@ export function setProgress(text: string): void {
  */
 export async function withProgress<T>(text: string, run: () => Promise<T>, isQuiet = false): Promise<T> {
   const { stderr } = process;
-  let isDisplayed = false;
   let nextLineMs = 0;
   const timer = setInterval(() => {
     if (isQuiet || currentMessage === "") return;
@@ -40,8 +41,19 @@ export async function withProgress<T>(text: string, run: () => Promise<T>, isQui
     return await run();
   } finally {
     clearInterval(timer);
-    if (isDisplayed) stderr.write("\r\x1b[K");
+    clearProgressLine();
   }
+}
+
+function clearProgressLine(): void {
+  if (isDisplayed) process.stderr.write("\r\x1b[K");
+  isDisplayed = false;
+}
+
+/** Prints a line to stderr. On a terminal, the line replaces the progress until the next update. */
+export function printMessage(message: string): void {
+  clearProgressLine();
+  process.stderr.write(`${message}\n`);
 }
 
 /** Updates the progress, and yields so that it can be printed and a stop signal can be handled. */

@@ -20,7 +20,12 @@ import { chooseBackup } from "../backup/catalog/chooseBackup.ts";
 import { findBackupDirs, parseBackupTime } from "../backup/catalog/listBackups.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { findDataDir, hasLogs, loadDataDir } from "../storedData/dataDirLoader.ts";
-import { downloadSnapshot, isAdminUrl, redactSource } from "../storedData/downloadSnapshot.ts";
+import {
+  downloadSnapshot,
+  isAdminUrl,
+  redactSource,
+  type AdminSnapshot,
+} from "../storedData/downloadSnapshot.ts";
 import { findObserverDirectory } from "../storedData/observerStaleness.ts";
 import {
   findZxidAtTime,
@@ -29,6 +34,7 @@ import {
   type RecoveryTarget,
 } from "../storedData/pointInTime.ts";
 import { loadSnapshot, type StoredState } from "../storedData/snapshotLoader.ts";
+import { printMessage } from "../terminal/progress.ts";
 
 /** Specifies where to load a `StoredState` from, and up to which point in time. */
 export interface StateSource {
@@ -47,11 +53,11 @@ export interface StateSource {
  * @param onSuspect Called if the state may be incomplete or not the intended state. By default, prints a
  * warning.
  */
-export function loadState(source: StateSource, onSuspect = printWarning): Promise<StoredState> {
-  return loadFromSource(source, { onWarning: printWarning, onSuspect });
+export function loadState(source: StateSource, onSuspect = printMessage): Promise<StoredState> {
+  return loadFromSource(source, { onWarning: printMessage, onSuspect });
 }
 
-function checkDigest(location: string, state: StoredState, reportProblem: typeof printWarning): StoredState {
+function checkDigest(location: string, state: StoredState, reportProblem: typeof printMessage): StoredState {
   if (!state.isExact)
     reportProblem(
       `${redactSource(location)} does not match its digest: the data is corrupt, or it is a fuzzy snapshot that ` +
@@ -60,8 +66,10 @@ function checkDigest(location: string, state: StoredState, reportProblem: typeof
   return state;
 }
 
-function printWarning(message: string): void {
-  process.stderr.write(`${message}\n`);
+function loadDownload({ address, chunks, totalBytes }: AdminSnapshot): Promise<StoredState> {
+  const iterator = chunks[Symbol.asyncIterator]();
+  const readChunk = async (): Promise<Uint8Array | null> => (await iterator.next()).value ?? null;
+  return loadSnapshot(address, readChunk, totalBytes);
 }
 
 async function loadFromSource(source: StateSource, listener: LoadListener): Promise<StoredState> {
@@ -69,15 +77,9 @@ async function loadFromSource(source: StateSource, listener: LoadListener): Prom
   if (isAdminUrl(location)) {
     rejectRecoveryTarget(location, target);
     rejectLogsOption(location, logs);
-    const state = await downloadSnapshot(location, connectionArgs, {
-      load({ address, chunks, totalBytes }) {
-        const iterator = chunks[Symbol.asyncIterator]();
-        const readChunk = async (): Promise<Uint8Array | null> => (await iterator.next()).value ?? null;
-        return loadSnapshot(address, readChunk, totalBytes);
-      },
-      onWarning: printWarning,
-    });
-    return checkDigest(location, state, printWarning);
+    const { result: state, warnings } = await downloadSnapshot(location, connectionArgs, loadDownload);
+    for (const warning of warnings) listener.onWarning(warning);
+    return checkDigest(location, state, printMessage);
   }
   const stats = await stat(location).catch((error: unknown) => {
     throw createReadError(location, error);
@@ -85,7 +87,7 @@ async function loadFromSource(source: StateSource, listener: LoadListener): Prom
   if (!stats.isDirectory()) {
     rejectRecoveryTarget(location, target);
     rejectLogsOption(location, logs);
-    return checkDigest(location, await loadSnapshotFile(location), printWarning);
+    return checkDigest(location, await loadSnapshotFile(location), printMessage);
   }
   const snapshotDir = await findDataDir(location);
   if (snapshotDir !== null) return loadDirectory(source, snapshotDir, listener);
@@ -222,6 +224,6 @@ async function loadAndVerifyDirectory(
   return checkDigest(
     directory,
     state,
-    (await hasLogs(dirs.logs)) ? (message) => listener.onSuspect(message) : printWarning,
+    (await hasLogs(dirs.logs)) ? (message) => listener.onSuspect(message) : printMessage,
   );
 }

@@ -508,6 +508,27 @@ describe("the backup and restore tooling", function () {
       }
     });
 
+    it("warns once about a server that is unavailable, without its password", async () => {
+      nextHandlers = [(response) => void response.writeHead(503).end()];
+      const withPassword = (password: string): string =>
+        adminUrl.replace("http://", `HTTP://bob:${password}@`);
+      const workingUrl = `http://127.0.0.1:${server.adminPort}`;
+      const sources = ["http://bob:se/cret@127.0.0.1", withPassword("se,cret"), workingUrl].join(",");
+      const { code, stderr } = await runCli("backup", backupsDir, "--from", sources, "--quiet", ...authArgs);
+      expect(code, stderr).to.equal(0);
+      expect(stderr.trim().split("\n")).to.deep.equal([
+        `http://127.0.0.1 is not a valid URL; use a URL such as http://127.0.0.1:8080; used ${workingUrl} instead`,
+        `${adminUrl.replace("http", "HTTP")} rejected the request with status 503; used ${workingUrl} instead`,
+      ]);
+    });
+
+    it("does not wait for the body of a rate-limit response", async () => {
+      respond = sendValid;
+      nextHandlers = [(response) => response.writeHead(429).flushHeaders()];
+      const { code, stderr } = await runCli("backup", backupsDir, "--from", adminUrl);
+      expect(code, stderr).to.equal(0);
+    });
+
     it("reports an incomplete download if the server then stops", async () => {
       nextHandlers = [
         (response) => {
