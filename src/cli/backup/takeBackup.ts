@@ -301,14 +301,16 @@ async function captureFromAdminServer(
     );
     return { state, completeZxid: snapshot.zxid, fileName: formatSnapshotName(snapshot.zxid, compression) };
   };
+  let addresses = source;
   for (let attempt = 1; ; attempt++) {
-    const { result, warnings } = await downloadSnapshot(source, connectionArgs, saveAndLoad, signal);
-    const { state, completeZxid, fileName } = result;
+    const download = await downloadSnapshot(addresses, connectionArgs, saveAndLoad, signal);
+    for (const warning of download.warnings) onWarning(warning);
+    addresses = download.remainingAddresses;
+    const { state, completeZxid, fileName } = download.result;
     if (!state.isExact && attempt < maxSnapshotAttempts && monotonicMs() < deadlineMs) {
       await delay(snapshotRetryDelayMs, undefined, { signal });
       continue;
     }
-    for (const warning of warnings) onWarning(warning);
     await rename(partialPath, join(dataDir, fileName));
     return { state, completeZxid };
   }

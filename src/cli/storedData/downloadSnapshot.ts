@@ -30,9 +30,6 @@ const minRetryDelayMs = 1000;
 /** Maximum number of attempts per server. Several hosts may be taking backups at the same time. */
 const maxRequestAttempts = 4;
 
-/** Matches a URL up to the end of its password, which may contain an unescaped slash or comma. */
-const credentialsPattern = /(https?:\/\/)(?:(?!https?:\/\/).)*@/gi;
-
 /** A server's failure to provide a snapshot. The message names the server. */
 class DownloadError extends Error {
   readonly isTransient: boolean = false;
@@ -68,47 +65,70 @@ export interface AdminSnapshot {
  */
 type SnapshotConsumer<T> = (snapshot: AdminSnapshot) => Promise<T>;
 
+/** A successful download. */
+interface Download<T> {
+  /** The result of the `SnapshotConsumer`. */
+  readonly result: T;
+  /** The address of the server that provided the snapshot, without credentials. */
+  readonly address: string;
+  /** The list of URLs without the servers that failed. */
+  readonly remainingAddresses: string;
+  /** One warning for each server that failed. */
+  readonly warnings: readonly string[];
+}
+
 /** Returns whether a source is an AdminServer URL or a comma-separated list of them. */
 export function isAdminUrl(source: string): boolean {
-  return /^https?:\/\//.test(source);
+  return /^https?:\/\//i.test(source);
 }
 
 /** Removes the user names and passwords from the URLs in a source, so that it can be printed. */
 export function redactSource(source: string): string {
-  return source.replace(credentialsPattern, "$1");
+  return isAdminUrl(source) ? splitAddresses(source).map(redactAddress).join(",") : source;
+}
+
+function redactAddress(address: string): string {
+  return address.replace(/^(https?:\/\/)?.*@/is, "$1");
+}
+
+/** Splits a comma-separated list of URLs. A comma that follows an incomplete URL is part of its password. */
+function splitAddresses(list: string): string[] {
+  const addresses: string[] = [];
+  for (const part of list.split(",")) {
+    const previous = addresses.at(-1);
+    if (previous === undefined || URL.canParse(previous) || isAdminUrl(part.trim())) addresses.push(part);
+    else addresses[addresses.length - 1] = `${previous},${part}`;
+  }
+  return addresses.map((address) => address.trim()).filter((address) => address !== "");
 }
 
 /**
  * Requests a snapshot from each AdminServer in turn until one sends a valid snapshot, using the credentials
- * from the connection options. Resolves with the result of `load` and a warning for each server that failed.
- * Rejects with a `ZabraError` that includes each server's errors.
+ * from the connection options. Rejects with a `ZabraError` that includes each server's errors.
  */
 export async function downloadSnapshot<T>(
-  addresses: string,
+  addressList: string,
   connectionArgs: ConnectionArgs,
   load: SnapshotConsumer<T>,
   signal?: AbortSignal,
-): Promise<{ result: T; warnings: string[] }> {
+): Promise<Download<T>> {
   const options = { ...buildRequestOptions(connectionArgs), signal };
+  const addresses = splitAddresses(addressList).map((address) => address.replace(/(?<!\/)\/+$/, ""));
   const failures: string[] = [];
-  for (const address of splitAddresses(addresses)) {
-    const outcome = await downloadWithRetries(address, options, load);
+  for (const [index, addressWithCredentials] of addresses.entries()) {
+    const outcome = await downloadWithRetries(addressWithCredentials, options, load);
     if ("result" in outcome) {
-      const warnings = failures.map((failure) => `${failure}; used ${redactSource(address)} instead`);
-      return { result: outcome.result, warnings };
+      const address = redactAddress(addressWithCredentials);
+      return {
+        result: outcome.result,
+        address,
+        remainingAddresses: addresses.slice(index).join(","),
+        warnings: failures.map((failure) => `${failure}; used ${address} instead`),
+      };
     }
     failures.push(describeFailedAttempts(outcome.errors));
   }
   throw new ZabraError(failures.join("; "), "", { code: "FAILED" });
-}
-
-/** Splits a comma-separated list of URLs. A comma in a password does not end the URL. */
-function splitAddresses(addresses: string): string[] {
-  return addresses
-    .replace(credentialsPattern, (credentials) => credentials.replaceAll(",", "%2C"))
-    .split(",")
-    .map((address) => address.trim().replace(/(?<!\/)\/+$/, ""))
-    .filter((address) => address !== "");
 }
 
 function buildRequestOptions(connectionArgs: ConnectionArgs): RequestOptions {
@@ -143,7 +163,7 @@ async function downloadWithRetries<T>(
   options: RequestOptions,
   load: SnapshotConsumer<T>,
 ): Promise<{ result: T } | { errors: DownloadError[] }> {
-  const address = redactSource(addressWithCredentials);
+  const address = redactAddress(addressWithCredentials);
   const errors: DownloadError[] = [];
   for (;;) {
     setProgress(`waiting for ${address} to write a snapshot`);
@@ -171,12 +191,13 @@ async function downloadWithRetries<T>(
 /** Describes the first and the last of one server's failed attempts, which may have different causes. */
 function describeFailedAttempts(errors: readonly DownloadError[]): string {
   const [first, last] = [errors[0], errors[errors.length - 1]];
-  if (last.isTransient)
-    return (
-      `${last.message} (attempt ${errors.length} of ${maxRequestAttempts}); check that no other backup of ` +
-      "this server runs at the same time"
-    );
-  return errors.length === 1 ? first.message : `${first.message}; on a later attempt, ${last.message}`;
+  const description =
+    first.message === last.message ? first.message : `${first.message}; on a later attempt, ${last.message}`;
+  if (!last.isTransient) return description;
+  return (
+    `${description} (attempt ${errors.length} of ${maxRequestAttempts}); check that no other backup of this ` +
+    "server runs at the same time"
+  );
 }
 
 async function loadResponse<T>(
@@ -204,19 +225,24 @@ async function loadResponse<T>(
 
 async function requestSnapshot(address: string, options: RequestOptions): Promise<IncomingMessage> {
   const url = URL.parse(address);
-  if (url === null) throw new Error("is not a valid URL; use a URL such as http://127.0.0.1:8080");
+  if (url === null || /%(?![\da-f]{2})/i.test(url.username + url.password)) {
+    const passwordHint = address.includes("@")
+      ? ", and percent-encode special characters in the password"
+      : "";
+    throw new Error(`is not a valid URL; use a URL such as http://127.0.0.1:8080${passwordHint}`);
+  }
   const baseUrl = url.pathname === "/" ? `${address}/commands` : address;
   return httpGet(`${baseUrl}/snapshot?streaming=true`, options);
 }
 
 function httpGet(address: string, options: RequestOptions): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const sendRequest = address.startsWith("https:") ? requestHttps : requestHttp;
+    const sendRequest = /^https:/i.test(address) ? requestHttps : requestHttp;
     let response: IncomingMessage | undefined;
     const request = sendRequest(address, options, (message) => resolve((response = message)));
     request.on("socket", disableIssuerLookup);
     request.setTimeout(idleTimeoutMs, () =>
-      (response ?? request).destroy(new Error(`did not respond for ${idleTimeoutMs / 60_000} minutes`)),
+      (response ?? request).destroy(new Error(`timed out after ${idleTimeoutMs / 60_000} minutes`)),
     );
     request.on("error", (error) => reject(new Error(describeConnectionError(error), { cause: error })));
     request.end();

@@ -77,9 +77,13 @@ async function loadFromSource(source: StateSource, listener: LoadListener): Prom
   if (isAdminUrl(location)) {
     rejectRecoveryTarget(location, target);
     rejectLogsOption(location, logs);
-    const { result: state, warnings } = await downloadSnapshot(location, connectionArgs, loadDownload);
+    const {
+      result: state,
+      address,
+      warnings,
+    } = await downloadSnapshot(location, connectionArgs, loadDownload);
     for (const warning of warnings) listener.onWarning(warning);
-    return checkDigest(location, state, printMessage);
+    return checkDigest(address, state, printMessage);
   }
   const stats = await stat(location).catch((error: unknown) => {
     throw createReadError(location, error);

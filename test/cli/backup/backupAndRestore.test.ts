@@ -18,6 +18,7 @@ import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import { expect } from "chai";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
+import { adler32 } from "../../../protocol/checksums.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 import { loadValidBackups } from "../../harness/backupFixtures.ts";
 import { getGoldenDiskPath, withGoldenCopy } from "../../harness/goldenDisk.ts";
@@ -28,6 +29,17 @@ import { runCli, startCli } from "../cliProcess.ts";
 /** The SHA-1 digest of super:secret, in zoo.cfg format. */
 const superDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=";
 const authArgs = ["--auth", "digest:super:secret"];
+
+/** Returns a snapshot with valid checksums whose digest does not match its tree. */
+function createFuzzySnapshot(): Buffer {
+  const bytes = Buffer.from(loadValidBackups().none);
+  // The file ends with the digest, a seal, the last zxid and another seal. A seal is a checksum and "/".
+  const sealLength = 13;
+  const sealOffsets = [bytes.length - 2 * sealLength - 8, bytes.length - sealLength];
+  bytes[sealOffsets[0] - 1] ^= 1;
+  for (const offset of sealOffsets) bytes.writeUInt32BE(adler32(bytes, 0, offset), offset + 4);
+  return bytes;
+}
 
 describe("the backup and restore tooling", function () {
   this.timeout(60_000);
@@ -517,9 +529,34 @@ describe("the backup and restore tooling", function () {
       const { code, stderr } = await runCli("backup", backupsDir, "--from", sources, "--quiet", ...authArgs);
       expect(code, stderr).to.equal(0);
       expect(stderr.trim().split("\n")).to.deep.equal([
-        `http://127.0.0.1 is not a valid URL; use a URL such as http://127.0.0.1:8080; used ${workingUrl} instead`,
+        `http://127.0.0.1 is not a valid URL; use a URL such as http://127.0.0.1:8080, and percent-encode ` +
+          `special characters in the password; used ${workingUrl} instead`,
         `${adminUrl.replace("http", "HTTP")} rejected the request with status 503; used ${workingUrl} instead`,
       ]);
+    });
+
+    it("uses the first server although a later entry has a password but no scheme", async () => {
+      respond = sendValid;
+      const { code, stderr } = await runCli(
+        "backup",
+        backupsDir,
+        "--from",
+        `${adminUrl},bob:secret@127.0.0.1:1`,
+      );
+      expect(code, stderr).to.equal(0);
+    });
+
+    it("does not return to a failed server when it repeats a fuzzy download", async () => {
+      const requestedUrls: (string | undefined)[] = [];
+      mockAdminServer.on("request", ({ url }) => requestedUrls.push(url?.split("/")[1]));
+      respond = sendValid;
+      nextHandlers = [
+        (response) => void response.writeHead(503).end(),
+        (response) => void response.writeHead(200, { last_zxid: "0x59" }).end(createFuzzySnapshot()),
+      ];
+      const { code, stderr } = await runCli("backup", backupsDir, "--from", `${adminUrl}/a,${adminUrl}/b`);
+      expect(code, stderr).to.equal(0);
+      expect(requestedUrls).to.deep.equal(["a", "b", "b"]);
     });
 
     it("does not wait for the body of a rate-limit response", async () => {
