@@ -305,7 +305,7 @@ async function captureFromAdminServer(
   for (let attempt = 1; ; attempt++) {
     const download = await downloadSnapshot(addresses, connectionArgs, saveAndLoad, signal);
     for (const warning of download.warnings) onWarning(warning);
-    addresses = download.remainingAddresses;
+    addresses = download.reorderedAddresses;
     const { state, completeZxid, fileName } = download.result;
     if (!state.isExact && attempt < maxSnapshotAttempts && monotonicMs() < deadlineMs) {
       await delay(snapshotRetryDelayMs, undefined, { signal });

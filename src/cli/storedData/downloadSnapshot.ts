@@ -30,6 +30,9 @@ const minRetryDelayMs = 1000;
 /** Maximum number of attempts per server. Several hosts may be taking backups at the same time. */
 const maxRequestAttempts = 4;
 
+/** Matches a URL's scheme, user name and password. */
+const credentialsPattern = /(https?:\/\/)[^/]*@/gi;
+
 /** A server's failure to provide a snapshot. The message names the server. */
 class DownloadError extends Error {
   readonly isTransient: boolean = false;
@@ -71,8 +74,8 @@ interface Download<T> {
   readonly result: T;
   /** The address of the server that provided the snapshot, without credentials. */
   readonly address: string;
-  /** The list of URLs without the servers that failed. */
-  readonly remainingAddresses: string;
+  /** The list of URLs for a repeated download, in which the servers that failed come last. */
+  readonly reorderedAddresses: string;
   /** One warning for each server that failed. */
   readonly warnings: readonly string[];
 }
@@ -84,22 +87,24 @@ export function isAdminUrl(source: string): boolean {
 
 /** Removes the user names and passwords from the URLs in a source, so that it can be printed. */
 export function redactSource(source: string): string {
-  return isAdminUrl(source) ? splitAddresses(source).map(redactAddress).join(",") : source;
-}
-
-function redactAddress(address: string): string {
-  return address.replace(/^(https?:\/\/)?.*@/is, "$1");
+  if (!isAdminUrl(source)) return source;
+  // A password with an unescaped slash makes the URL invalid.
+  return source
+    .replace(credentialsPattern, "$1")
+    .split(",")
+    .map((address) => (URL.canParse(address) ? address : address.replace(/(:\/\/).*@/, "$1")))
+    .join(",");
 }
 
 /** Splits a comma-separated list of URLs. A comma that follows an incomplete URL is part of its password. */
 function splitAddresses(list: string): string[] {
-  const addresses: string[] = [];
-  for (const part of list.split(",")) {
-    const previous = addresses.at(-1);
-    if (previous === undefined || URL.canParse(previous) || isAdminUrl(part.trim())) addresses.push(part);
-    else addresses[addresses.length - 1] = `${previous},${part}`;
-  }
-  return addresses.map((address) => address.trim()).filter((address) => address !== "");
+  return list
+    .replace(credentialsPattern, (text) =>
+      URL.canParse(text.split(",")[0]) ? text : text.replaceAll(",", "%2C"),
+    )
+    .split(",")
+    .map((address) => address.trim().replace(/(?<!\/)\/+$/, ""))
+    .filter((address) => address !== "");
 }
 
 /**
@@ -113,17 +118,17 @@ export async function downloadSnapshot<T>(
   signal?: AbortSignal,
 ): Promise<Download<T>> {
   const options = { ...buildRequestOptions(connectionArgs), signal };
-  const addresses = splitAddresses(addressList).map((address) => address.replace(/(?<!\/)\/+$/, ""));
+  const addresses = splitAddresses(addressList);
   const failures: string[] = [];
   for (const [index, addressWithCredentials] of addresses.entries()) {
     const outcome = await downloadWithRetries(addressWithCredentials, options, load);
     if ("result" in outcome) {
-      const address = redactAddress(addressWithCredentials);
+      const address = redactSource(addressWithCredentials);
       return {
         result: outcome.result,
         address,
-        remainingAddresses: addresses.slice(index).join(","),
-        warnings: failures.map((failure) => `${failure}; used ${address} instead`),
+        reorderedAddresses: [...addresses.slice(index), ...addresses.slice(0, index)].join(","),
+        warnings: failures.map((failure) => `${failure}; downloaded from ${address} instead`),
       };
     }
     failures.push(describeFailedAttempts(outcome.errors));
@@ -163,7 +168,7 @@ async function downloadWithRetries<T>(
   options: RequestOptions,
   load: SnapshotConsumer<T>,
 ): Promise<{ result: T } | { errors: DownloadError[] }> {
-  const address = redactAddress(addressWithCredentials);
+  const address = redactSource(addressWithCredentials);
   const errors: DownloadError[] = [];
   for (;;) {
     setProgress(`waiting for ${address} to write a snapshot`);
@@ -188,16 +193,11 @@ async function downloadWithRetries<T>(
   }
 }
 
-/** Describes the first and the last of one server's failed attempts, which may have different causes. */
+/** Describes one server's failed attempts, which may have different causes. */
 function describeFailedAttempts(errors: readonly DownloadError[]): string {
-  const [first, last] = [errors[0], errors[errors.length - 1]];
-  const description =
-    first.message === last.message ? first.message : `${first.message}; on a later attempt, ${last.message}`;
-  if (!last.isTransient) return description;
-  return (
-    `${description} (attempt ${errors.length} of ${maxRequestAttempts}); check that no other backup of this ` +
-    "server runs at the same time"
-  );
+  const description = [...new Set(errors.map(({ message }) => message))].join("; on a later attempt, ");
+  if (!errors.every(({ isTransient }) => isTransient)) return description;
+  return `${description} (${errors.length} attempts); check that no other backup of this server runs at the same time`;
 }
 
 async function loadResponse<T>(

@@ -17,6 +17,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import { expect } from "chai";
+import { redactSource } from "../../../src/cli/storedData/downloadSnapshot.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { adler32 } from "../../../protocol/checksums.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
@@ -473,7 +474,7 @@ describe("the backup and restore tooling", function () {
       expect(code, stderr).to.equal(0);
       remainingRejections = 4;
       expect((await runCli("backup", backupsDir, "--from", adminUrl)).stderr).to.include(
-        "status 429 (attempt 4 of 4); check that no other backup",
+        "status 429 (4 attempts); check that no other backup",
       );
     });
 
@@ -516,7 +517,7 @@ describe("the backup and restore tooling", function () {
         expect(stdout).to.include("/from-second-server");
         expect(stderr)
           .to.include(adminUrl)
-          .and.include(`; used http://127.0.0.1:${server.adminPort} instead`);
+          .and.include(`; downloaded from http://127.0.0.1:${server.adminPort} instead`);
       }
     });
 
@@ -530,8 +531,8 @@ describe("the backup and restore tooling", function () {
       expect(code, stderr).to.equal(0);
       expect(stderr.trim().split("\n")).to.deep.equal([
         `http://127.0.0.1 is not a valid URL; use a URL such as http://127.0.0.1:8080, and percent-encode ` +
-          `special characters in the password; used ${workingUrl} instead`,
-        `${adminUrl.replace("http", "HTTP")} rejected the request with status 503; used ${workingUrl} instead`,
+          `special characters in the password; downloaded from ${workingUrl} instead`,
+        `${adminUrl.replace("http", "HTTP")} rejected the request with status 503; downloaded from ${workingUrl} instead`,
       ]);
     });
 
@@ -546,17 +547,18 @@ describe("the backup and restore tooling", function () {
       expect(code, stderr).to.equal(0);
     });
 
-    it("does not return to a failed server when it repeats a fuzzy download", async () => {
+    it("tries a failed server last when it repeats a fuzzy download", async () => {
       const requestedUrls: (string | undefined)[] = [];
       mockAdminServer.on("request", ({ url }) => requestedUrls.push(url?.split("/")[1]));
       respond = sendValid;
       nextHandlers = [
         (response) => void response.writeHead(503).end(),
         (response) => void response.writeHead(200, { last_zxid: "0x59" }).end(createFuzzySnapshot()),
+        (response) => void response.writeHead(503).end(),
       ];
       const { code, stderr } = await runCli("backup", backupsDir, "--from", `${adminUrl}/a,${adminUrl}/b`);
       expect(code, stderr).to.equal(0);
-      expect(requestedUrls).to.deep.equal(["a", "b", "b"]);
+      expect(requestedUrls).to.deep.equal(["a", "b", "b", "a"]);
     });
 
     it("does not wait for the body of a rate-limit response", async () => {
@@ -641,6 +643,17 @@ describe("the backup and restore tooling", function () {
       const { stdout } = await runCli("backup", backupsDir, "--from", adminUrl);
       expect(readdirSync(backupsDir).map((name) => join(backupsDir, name))).to.deep.equal([stdout.trim()]);
     });
+  });
+
+  it("removes only the credentials from URLs in messages", () => {
+    const expectedBySource = {
+      "http://bob:p@ss,x@zk1:8080": "http://zk1:8080",
+      "http://bob:2024,secret@zk1:8080": "http://zk1:8080",
+      "http://zk1:8080,HTTP://bob:se/cret@zk2:8080": "http://zk1:8080,HTTP://zk2:8080",
+      "http://zk1:8080/zk@prod/commands": "http://zk1:8080/zk@prod/commands",
+    };
+    for (const [source, expected] of Object.entries(expectedBySource))
+      expect(redactSource(source)).to.equal(expected);
   });
 
   it("does not print a znode's data if the length of its path is corrupt", async () => {
