@@ -33,6 +33,9 @@ const maxRequestAttempts = 4;
 /** Matches a URL's scheme, user name and password. */
 const credentialsPattern = /(https?:\/\/)[^/]*@/gi;
 
+const omittedFailure =
+  "a listed URL failed (details omitted, because a misplaced @ may belong to a password)";
+
 /** A server's failure to provide a snapshot. The message names the server. */
 class DownloadError extends Error {
   readonly isTransient: boolean = false;
@@ -119,6 +122,8 @@ export async function downloadSnapshot<T>(
 ): Promise<Download<T>> {
   const options = { ...buildRequestOptions(connectionArgs), signal };
   const addresses = splitAddresses(addressList);
+  // A malformed URL can leave parts of its password in several entries, and warnings end up in job logs.
+  const mayExposePassword = addresses.some((address) => redactSource(address).includes("@"));
   const failures: string[] = [];
   for (const [index, addressWithCredentials] of addresses.entries()) {
     const outcome = await downloadWithRetries(addressWithCredentials, options, load);
@@ -128,7 +133,9 @@ export async function downloadSnapshot<T>(
         result: outcome.result,
         address,
         reorderedAddresses: [...addresses.slice(index), ...addresses.slice(0, index)].join(","),
-        warnings: failures.map((failure) => `${failure}; downloaded from ${address} instead`),
+        warnings: failures.map(
+          (failure) => `${mayExposePassword ? omittedFailure : failure}; downloaded from ${address} instead`,
+        ),
       };
     }
     failures.push(describeFailedAttempts(outcome.errors));

@@ -536,6 +536,16 @@ describe("the backup and restore tooling", function () {
       ]);
     });
 
+    it("does not print the password of a malformed URL in a warning", async () => {
+      respond = sendValid;
+      for (const malformed of ["bob:secret@127.0.0.1", "http://bob:secret/a,b@127.0.0.1"]) {
+        nextHandlers = [(response) => void response.writeHead(503).end()];
+        const { code, stderr } = await runCli("export", `${adminUrl},${malformed},${adminUrl}`);
+        expect(code, stderr).to.equal(0);
+        expect(stderr).to.include("a listed URL failed").and.not.include("secret");
+      }
+    });
+
     it("uses the first server although a later entry has a password but no scheme", async () => {
       respond = sendValid;
       const { code, stderr } = await runCli(
