@@ -33,8 +33,8 @@ const maxRequestAttempts = 4;
 /** Matches a URL's scheme, user name and password. */
 const credentialsPattern = /(https?:\/\/)[^/]*@/gi;
 
-const omittedFailure =
-  "a listed URL failed (details omitted, because a misplaced @ may belong to a password)";
+/** Matches a URL in which the credentials, if any, are delimited unambiguously. */
+const wellFormedUrlPattern = /^https?:\/\/([^/\\?#@]+@)?[^/\\?#@]+(\/[^@]*)?$/i;
 
 /** A server's failure to provide a snapshot. The message names the server. */
 class DownloadError extends Error {
@@ -122,8 +122,6 @@ export async function downloadSnapshot<T>(
 ): Promise<Download<T>> {
   const options = { ...buildRequestOptions(connectionArgs), signal };
   const addresses = splitAddresses(addressList);
-  // A malformed URL can leave parts of its password in several entries, and warnings end up in job logs.
-  const mayExposePassword = addresses.some((address) => redactSource(address).includes("@"));
   const failures: string[] = [];
   for (const [index, addressWithCredentials] of addresses.entries()) {
     const outcome = await downloadWithRetries(addressWithCredentials, options, load);
@@ -133,14 +131,27 @@ export async function downloadSnapshot<T>(
         result: outcome.result,
         address,
         reorderedAddresses: [...addresses.slice(index), ...addresses.slice(0, index)].join(","),
-        warnings: failures.map(
-          (failure) => `${mayExposePassword ? omittedFailure : failure}; downloaded from ${address} instead`,
-        ),
+        warnings: formatWarnings(failures, address, addresses),
       };
     }
     failures.push(describeFailedAttempts(outcome.errors));
   }
   throw new ZabraError(failures.join("; "), "", { code: "FAILED" });
+}
+
+/** Returns the warnings for a download from `address` that followed failures of other servers. */
+function formatWarnings(
+  failures: readonly string[],
+  address: string,
+  addresses: readonly string[],
+): string[] {
+  // A malformed URL can leave parts of its password in any entry, and warnings end up in job logs.
+  if (failures.length > 0 && !addresses.every((url) => wellFormedUrlPattern.test(url) && URL.canParse(url)))
+    return [
+      "skipped a server, which is not named because the list has a malformed URL; use URLs such as " +
+        "http://127.0.0.1:8080, and percent-encode special characters in passwords",
+    ];
+  return failures.map((failure) => `${failure}; downloaded from ${address} instead`);
 }
 
 function buildRequestOptions(connectionArgs: ConnectionArgs): RequestOptions {

@@ -526,23 +526,33 @@ describe("the backup and restore tooling", function () {
       const withPassword = (password: string): string =>
         adminUrl.replace("http://", `HTTP://bob:${password}@`);
       const workingUrl = `http://127.0.0.1:${server.adminPort}`;
-      const sources = ["http://bob:se/cret@127.0.0.1", withPassword("se,cret"), workingUrl].join(",");
+      const sources = [withPassword("se,cret"), workingUrl].join(",");
       const { code, stderr } = await runCli("backup", backupsDir, "--from", sources, "--quiet", ...authArgs);
       expect(code, stderr).to.equal(0);
       expect(stderr.trim().split("\n")).to.deep.equal([
-        `http://127.0.0.1 is not a valid URL; use a URL such as http://127.0.0.1:8080, and percent-encode ` +
-          `special characters in the password; downloaded from ${workingUrl} instead`,
         `${adminUrl.replace("http", "HTTP")} rejected the request with status 503; downloaded from ${workingUrl} instead`,
       ]);
     });
 
     it("does not print the password of a malformed URL in a warning", async () => {
       respond = sendValid;
-      for (const malformed of ["bob:secret@127.0.0.1", "http://bob:secret/a,b@127.0.0.1"]) {
+      const otherEntries = [
+        `bob:secret@127.0.0.1,${adminUrl}`,
+        `http://bob:secret/a,b@127.0.0.1,${adminUrl}`,
+        `http://bob:secret:127.0.0.1:1,${adminUrl}`,
+        adminUrl.replace("http://", "http:/bob:secret@"),
+      ];
+      for (const entries of otherEntries) {
         nextHandlers = [(response) => void response.writeHead(503).end()];
-        const { code, stderr } = await runCli("export", `${adminUrl},${malformed},${adminUrl}`);
+        const { code, stderr } = await runCli(
+          "backup",
+          backupsDir,
+          "--quiet",
+          "--from",
+          `${adminUrl},${entries}`,
+        );
         expect(code, stderr).to.equal(0);
-        expect(stderr).to.include("a listed URL failed").and.not.include("secret");
+        expect(stderr).to.include("the list has a malformed URL").and.not.include("secret");
       }
     });
 
