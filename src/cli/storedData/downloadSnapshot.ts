@@ -3,7 +3,7 @@ import { request as requestHttp, type IncomingMessage } from "node:http";
 import { request as requestHttps, type RequestOptions } from "node:https";
 import { parseHex } from "../../../protocol/zxidAndHex.ts";
 import { SnapshotError } from "../../core/storage/errors.ts";
-import { delay, monotonicMs } from "../../node/realTime.ts";
+import { clearTimeout, delay, monotonicMs, setTimeout } from "../../node/realTime.ts";
 import { checkServerIdentity } from "../../node/tlsHostNames.ts";
 import { disableIssuerLookup, preferRoots } from "../../node/tlsIssuerCycles.ts";
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
@@ -19,6 +19,8 @@ import { setProgress } from "../terminal/progress.ts";
 const idleTimeoutMs = 10 * 60_000;
 /** Maximum number of characters to read from an error response. */
 const maxErrorBodyLength = 4096;
+/** The body of an error response only adds detail, so it must not delay the next server for long. */
+const errorBodyTimeoutMs = 3000;
 
 /**
  * The HTTP status for a rate-limited request. After sending a snapshot, a server rejects further requests for
@@ -286,14 +288,16 @@ async function describeErrorResponse(response: IncomingMessage): Promise<string>
   const { statusCode: status = 0 } = response;
   response.setEncoding("utf8");
   let body = "";
+  const timer = setTimeout(() => response.destroy(), errorBodyTimeoutMs);
   try {
     for await (const chunk of response as AsyncIterable<string>) {
       body += chunk;
       if (body.length > maxErrorBodyLength) break;
     }
   } catch {
-    // If the connection is lost, the status still describes the error.
+    // If the connection is lost or times out, the status still describes the error.
   }
+  clearTimeout(timer);
   const errorMessage = /"error"\s*:\s*"((?:[^"\\]|\\.)*)"/.exec(body)?.[1];
   // A ZooKeeper server that is starting or has no quorum reports that error with status 200.
   if (status === 200)

@@ -588,6 +588,17 @@ describe("the backup and restore tooling", function () {
       expect(code, stderr).to.equal(0);
     });
 
+    it("tries the next server if the body of an error response stalls", async () => {
+      respond = sendValid;
+      nextHandlers = [200, 503].map((status) => (response) => void response.writeHead(status).write("{"));
+      const sources = `${adminUrl}/a,${adminUrl}/b,${adminUrl}/c`;
+      const { code, stderr } = await runCli("backup", backupsDir, "--from", sources);
+      expect(code, stderr).to.equal(0);
+      expect(stderr)
+        .to.include("/a did not return a snapshot")
+        .and.include("/b rejected the request with status 503");
+    });
+
     it("reports an incomplete download if the server then stops", async () => {
       nextHandlers = [
         (response) => {
