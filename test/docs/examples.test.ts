@@ -69,6 +69,7 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
     reason: "The examples name the reader's files and hosts. test/unit/cli/help.test.ts parses each of them.",
   },
   "docs/reference/debian-package.md": { checks: ["compat/deployments/containers/installExamples.ts"] },
+  "docs/reference/installation.md": { checks: ["compat/deployments/deploy/manual.ts"] },
   "docs/reference/javascript-api/client.md": declarations,
   "docs/reference/javascript-api/protocol.md": declarations,
   "docs/reference/javascript-api/testing.md": declarations,

@@ -64,6 +64,7 @@ await check("the docker examples build and push the image", async () => {
     }
     ${selectCommands(findShellExample("deploy/chart/README.md", "docker push"), "docker ")}
     ${selectCommands(findShellExample("docs/deploying.md", "docker compose"), "docker build ")}
+    ${findShellExample("docs/containers.md", "-t zabra .")}
     ${findShellExample("docs/containers.md", "--target")}
     volumes() { podman image inspect --format '{{.Config.Volumes}}' "$1"; }
     [[ $(volumes zabra) = 'map[/data:{} /datalog:{} /logs:{}]' ]]

@@ -186,7 +186,9 @@ await checkStep("scripts: every subcommand finds the configuration of the Debian
 });
 
 await checkStep("npx and npm scripts: the server exits when the parent command is killed", () => {
-  const commands = extractCommands("installing.md", "Running with npx or an npm script").trim().split("\n");
+  const commands = extractCommands("reference/installation.md", "Running with npx or an npm script")
+    .trim()
+    .split("\n");
   const scripts = commands.map(
     (command) => `${command} >log 2>&1 &
       until grep -q ready: log; do kill -0 $!; sleep 0.1; done
