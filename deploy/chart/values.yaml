@@ -11,7 +11,7 @@ image:
   registry: ""
   # The image that you built from `deploy/Dockerfile` and pushed.
   repository: zabra
-  # The image tag. If empty, the chart uses its `appVersion`, or `latest` in a checkout.
+  # The image tag. If it and `image.digest` are empty, the chart uses its `appVersion`, or `latest` in a checkout.
   tag: ""
   # Pins the image to a `sha256:` or `sha512:` digest. The chart rejects an upgrade that changes the tag but not the
   # digest.

@@ -242,14 +242,14 @@ ${formatObserverAccess()}
 To run a four-letter command, connect to the client port and send its four bytes. The server replies with text and
 closes the connection. There is no authentication.
 
-A command must be listed in \`4lw.commands.whitelist\`, where \`*\` allows all commands. \`srvr\` is always allowed, and
-\`isro\` is allowed if \`readonlymode.enabled\` is set. For any other command that is not listed, the reply is
+A command must be listed in \`4lw.commands.whitelist\`, where \`*\` allows all commands. \`srvr\` and \`hlth\` are always
+allowed, and \`isro\` is allowed if \`readonlymode.enabled\` is set. For any other command that is not listed, the reply is
 \`<command> is not executed because it is not in the whitelist.\`
 
 ${formatTable(["Command", "Description"], fourLetterRows)}
 
-While the server is not serving requests, only \`ruok\`, \`envi\`, \`isro\`, \`gtmk\` and \`stmk\` work. The other commands reply
-\`This ZooKeeper instance is not currently serving requests\`.
+While the server is not serving requests, only \`ruok\`, \`envi\`, \`hlth\`, \`isro\`, \`gtmk\` and \`stmk\` work. The other
+commands reply \`This ZooKeeper instance is not currently serving requests\`.
 `;
   return { "docs/reference/http-api.md": page };
 }

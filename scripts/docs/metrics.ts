@@ -56,7 +56,8 @@ export const metricSections: readonly MetricSection[] = [
     title: "Observer metrics",
     introduction:
       "[`zabra observe`](../observing.md) serves `/metrics` on its AdminServer port. It reports the following metrics in\n" +
-      "addition to the server metrics. It omits the `*_per_namespace` samples unless anonymous clients can list `/`.",
+      "addition to the server metrics. Of the process metrics, it reports only `process_start_time_seconds`.\n" +
+      "It omits the `*_per_namespace` samples unless anonymous clients can list `/`.",
     metrics: observerMetrics,
   },
 ];

@@ -124,7 +124,7 @@ export const clientMetrics = {
     description: "Connections closed because the server was not serving.",
   }),
   insecureAdminCount: define("counter", "insecure_admin_count", "zk3.9", {
-    description: "Plaintext connections to the AdminServer.",
+    description: "Plaintext connections to the AdminServer. Counted only with `admin.portUnification`.",
     collisionRank: 2,
   }),
   nettyQueuedBufferCapacity: define("summary", "netty_queued_buffer_capacity", "zk3.9", {
@@ -351,7 +351,7 @@ export const storageMetrics = {
     description: "Duration of event loop pauses, in ms. Requires `jvm.pause.monitor=true`.",
   }),
   unrecoverableErrorCount: define("counter", "unrecoverable_error_count", "zk3.9", {
-    description: "Fatal errors. Zabra exits after a fatal error.",
+    description: "Fatal errors. After a fatal error, the server exits or restarts.",
     isAlwaysZero: true,
   }),
 };
@@ -420,10 +420,10 @@ export const ensembleMetrics = {
     description: "`sync` requests that are waiting for a commit. Leader only.",
   }),
   proposalCount: define("counter", "proposal_count", "zk3.9", {
-    description: "Transactions that this server has proposed.",
+    description: "Transactions that this server has proposed as the leader.",
   }),
   commitCount: define("counter", "commit_count", "zk3.9", {
-    description: "Transactions that this server has committed.",
+    description: "Transactions that this server has committed as the leader.",
   }),
   quorumAckLatency: define("percentile summary", "quorum_ack_latency", "zk3.9", {
     description: "Time from a proposal until a quorum has acknowledged it, in ms.",

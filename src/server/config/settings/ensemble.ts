@@ -212,8 +212,8 @@ export const electionSettings = {
     default: 0,
     description:
       "How long a learner may try to connect to the leader. `0` or less means `initLimit`. A learner also " +
-      "gives up after 26 attempts, which take about two seconds by default if the leader refuses the " +
-      "connections.",
+      "gives up after at most 26 attempts, which take about two seconds by default if the leader refuses " +
+      "the connections. An observer makes at most 10 attempts, unless it is becoming a voter.",
   },
   leaderConnectDelayDuringRetryMs: {
     kind: "prop",
