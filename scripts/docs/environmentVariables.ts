@@ -231,7 +231,8 @@ export const variableGroups: readonly VariableGroup[] = [
       [
         "ZOO_SUPER_PASSWORD",
         "none",
-        "Password of the superuser `super`. The server receives only its digest. Also applies with a " +
+        "Password of the superuser `super`. The server receives only its SHA-1 digest, so with another " +
+          "`DigestAuthenticationProvider.digestAlg`, set `superDigest` instead. Also applies with a " +
           "mounted `zoo.cfg`.",
       ],
       [

@@ -38,7 +38,7 @@ export const adminSettings = {
     addedIn: "Zabra",
     description:
       "Additional names to accept in the `Host` header, such as that of a proxy or load balancer. Also " +
-      "applies to the metrics port.",
+      "applies to the metrics port. Requests from web pages on these hosts do not count as cross-site.",
   },
   "admin.idleTimeout": {
     kind: "prop",
