@@ -288,6 +288,7 @@ async function describeErrorResponse(response: IncomingMessage): Promise<string>
   const { statusCode: status = 0 } = response;
   response.setEncoding("utf8");
   let body = "";
+  let isInterrupted = false;
   const timer = setTimeout(() => response.destroy(), errorBodyTimeoutMs);
   try {
     for await (const chunk of response as AsyncIterable<string>) {
@@ -295,10 +296,12 @@ async function describeErrorResponse(response: IncomingMessage): Promise<string>
       if (body.length > maxErrorBodyLength) break;
     }
   } catch {
-    // If the connection is lost or times out, the status still describes the error.
+    isInterrupted = true;
   }
   clearTimeout(timer);
   const errorMessage = /"error"\s*:\s*"((?:[^"\\]|\\.)*)"/.exec(body)?.[1];
+  if (status === 200 && errorMessage === undefined && isInterrupted)
+    return "did not return a snapshot, and its response stalled or was interrupted";
   // A ZooKeeper server that is starting or has no quorum reports that error with status 200.
   if (status === 200)
     return `did not return a snapshot${errorMessage === undefined ? "; expected the AdminServer of ZooKeeper 3.9 or Zabra" : `: ${errorMessage}`}`;

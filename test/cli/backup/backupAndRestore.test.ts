@@ -595,7 +595,7 @@ describe("the backup and restore tooling", function () {
       const { code, stderr } = await runCli("backup", backupsDir, "--from", sources);
       expect(code, stderr).to.equal(0);
       expect(stderr)
-        .to.include("/a did not return a snapshot")
+        .to.include("/a did not return a snapshot, and its response stalled")
         .and.include("/b rejected the request with status 503");
     });
 
