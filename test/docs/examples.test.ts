@@ -54,9 +54,7 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
     checks: ["test/client-library/docExamples.test.ts", "test/docs/permissionModel.test.ts"],
   },
   "docs/getting-started.md": manualCheck,
-  "docs/installing.md": {
-    checks: ["compat/deployments/deploy/manual.ts", "compat/deployments/containers/installExamples.ts"],
-  },
+  "docs/installing.md": { checks: ["compat/deployments/containers/installExamples.ts"] },
   "docs/kubernetes.md": { checks: ["compat/deployments/containers/chartExamples.ts"] },
   "docs/local-ensemble.md": manualCheck,
   "docs/logging.md": manualCheck,

@@ -1,5 +1,5 @@
-// Runs the commands from docs/deploying.md and docs/installing.md verbatim on a simulated host: a bubblewrap
-// root directory in which the package is installed with npm.
+// Runs the commands from docs/deploying.md and docs/reference/installation.md verbatim on a simulated host:
+// a bubblewrap root directory in which the package is installed with npm.
 //
 //   npx tsx compat/deployments/deploy/manual.ts
 import assert from "node:assert/strict";
