@@ -80,9 +80,11 @@ export function deduplicateElections(
 ): Election[] {
   const uniqueElections = elections.filter(({ reporterId }) => reporterId === localId);
   for (const election of elections) {
-    const isNew =
-      getResultingEpoch(election) !== null &&
-      !uniqueElections.some(({ at }) => Math.abs(at - election.at) < sameElectionWindowMs);
+    const epoch = getResultingEpoch(election);
+    const isSameElection = (other: Election): boolean =>
+      Math.abs(other.at - election.at) < sameElectionWindowMs &&
+      (getResultingEpoch(other) ?? epoch) === epoch;
+    const isNew = epoch !== null && !uniqueElections.some(isSameElection);
     // Disable autoplay for a remote report, because the local member may soon report the same election.
     if (election.reporterId !== localId && (election === linkedElection || isNew))
       uniqueElections.push({ ...election, receivedMs: -Infinity });

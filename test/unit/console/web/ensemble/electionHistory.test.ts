@@ -52,6 +52,17 @@ describe("the election history", () => {
     ).to.deep.equal(["1 60000", "1 200000", "2 120000"]);
   });
 
+  it("lists elections of different epochs separately, even if they are seconds apart", () => {
+    const report = (id: number, timestamp: number, epoch: number) =>
+      extractElections(
+        [createRoleEvent(id, timestamp), createRoleEvent(id, timestamp + 200, 2, epoch)],
+        id,
+        0,
+      );
+    const reports = [...report(1, 3000, 2), ...report(2, 1000, 1), ...report(2, 3010, 2)];
+    expect(deduplicateElections(reports, 1).map(({ at }) => at)).to.deep.equal([3000, 1000]);
+  });
+
   it("does not count a member rejoining the same epoch as a leader change", () => {
     const events = [1, 1, 2].flatMap((epoch, i) => [
       createRoleEvent(1, i * 9000),
