@@ -84,7 +84,7 @@ export function deduplicateElections(
     const isSameElection = (other: Election): boolean =>
       Math.abs(other.at - election.at) < sameElectionWindowMs &&
       (getResultingEpoch(other) ?? epoch) === epoch;
-    const isNew = epoch !== null && !uniqueElections.some(isSameElection);
+    const isNew = epoch !== null && !isRejoin(election) && !uniqueElections.some(isSameElection);
     // Disable autoplay for a remote report, because the local member may soon report the same election.
     if (election.reporterId !== localId && (election === linkedElection || isNew))
       uniqueElections.push({ ...election, receivedMs: -Infinity });

@@ -63,6 +63,12 @@ describe("the election history", () => {
     expect(deduplicateElections(reports, 1).map(({ at }) => at)).to.deep.equal([3000, 1000]);
   });
 
+  it("does not list another member's rejoin as an election", () => {
+    const leaderVote = { kind: "vote", at: 1100, from: 3, for: 3, state: "leader" } as ReceivedEvent;
+    const events = [createRoleEvent(2, 1000), leaderVote, createRoleEvent(2, 1200, 3)];
+    expect(deduplicateElections(extractElections(events, 2, 0), 1)).to.deep.equal([]);
+  });
+
   it("does not count a member rejoining the same epoch as a leader change", () => {
     const events = [1, 1, 2].flatMap((epoch, i) => [
       createRoleEvent(1, i * 9000),
