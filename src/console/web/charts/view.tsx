@@ -1,12 +1,7 @@
 import type { JSX } from "preact";
 import type { Quantiles } from "../../messages/feed.ts";
 import { RestartNotice, Table, TimeInput, UnreachableNotice } from "../components.tsx";
-import {
-  deduplicateElections,
-  findLeaderChanges,
-  getElectionKey,
-  isRejoin,
-} from "../ensemble/electionHistory.ts";
+import { findLeaderChanges, getElectionKey } from "../ensemble/electionHistory.ts";
 import { elections } from "../ensemble/view.tsx";
 import { feeds, localFeed, server, type MemberWithFeed } from "../feedClient.ts";
 import { formatBytes, formatMs, formatNumber, formatTime, parseTime } from "../format.ts";
@@ -48,8 +43,7 @@ export function ChartsView(): JSX.Element | null {
   const endMs = Math.min(nowMs, (selectedTime ?? nowMs) + (stepMs * bucketCount) / 2);
   const axis = { start: (Math.ceil(endMs / stepMs) - bucketCount + 1) * stepMs, stepMs, bucketCount };
   const members = queries.map((member) => toMemberChartData(member, axis, selectedTime));
-  const leaderElections = elections.value.filter((election) => !isRejoin(election));
-  const visibleElections = findLeaderChanges(deduplicateElections(leaderElections, server.value.id)).filter(
+  const visibleElections = findLeaderChanges(elections.value, server.value.id).filter(
     ({ at }) => at >= axis.start && at <= endMs,
   );
   const navigateTo = (...segments: string[]): void => navigate("charts", segments);

@@ -206,7 +206,7 @@ export class AnimationPlayer {
         receivedMs > currentEntry.receivedMs ||
         (receivedMs === currentEntry.receivedMs && at > currentEntry.at),
     );
-    for (const kind of ["election", "write"]) {
+    for (const kind of ["election", "rejoin", "write"]) {
       const match = newerEntries.findLast((entry) => entry.kind === kind);
       if (match !== undefined) return match;
     }

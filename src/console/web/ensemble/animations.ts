@@ -77,7 +77,7 @@ export interface Animation {
 export interface AnimationEntry {
   /** Uniquely identifies the entry. */
   readonly key: string;
-  readonly kind: "election" | "write" | "session";
+  readonly kind: "election" | "rejoin" | "write" | "session";
   readonly title: string;
   /** Time of the event, on the server's clock. */
   readonly at: number;
@@ -120,6 +120,8 @@ export interface Election {
   readonly receivedMs: number;
   /** In chronological order. */
   readonly events: readonly (VoteEvent | RoleEvent)[];
+  /** Whether the reporter only joined an elected leader. Set once all members' reports have been compared. */
+  readonly isRejoin?: boolean;
 }
 
 /** Builds the animation of an election from one member's point of view. */
@@ -211,9 +213,11 @@ export function buildElectionAnimation(
         leader === null
           ? `Member ${event.id} has found the leader`
           : `Member ${leader} is the leader for epoch ${event.epoch}`;
-      addFrame("Leader", `${leaderText}. Followers synchronize with it, and writes resume.`, event.at, {
-        leader,
-      });
+      const syncText =
+        election.isRejoin === true
+          ? `Member ${reporterId} synchronizes with it`
+          : "Followers synchronize with it, and writes resume";
+      addFrame("Leader", `${leaderText}. ${syncText}.`, event.at, { leader });
       return { frames, client: null, zxid: null, isInProgress: false };
     }
     if (!hasCandidate(event) || !voterIds.includes(event.from)) continue;

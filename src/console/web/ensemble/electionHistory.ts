@@ -1,4 +1,4 @@
-import type { MemberStatus, ServerEvent, TxnEvent } from "../../messages/feed.ts";
+import type { MemberStatus, RoleEvent, ServerEvent, TxnEvent } from "../../messages/feed.ts";
 import type { ReceiveContext, ReceivedEvent } from "../mergeEvents.ts";
 import {
   buildElectionAnimation,
@@ -9,7 +9,7 @@ import {
   type Election,
 } from "./animations.ts";
 
-/** Members that start looking for a leader within this window are considered part of the same election. */
+/** How far the times in two members' reports of one election may differ, including clock skew. */
 const sameElectionWindowMs = 5000;
 
 /**
@@ -72,37 +72,61 @@ export function findLinkedElection(
   );
 }
 
-/** Returns one report per election, preferring the local member's report. */
+/**
+ * Returns one report per election, preferring the local member's report. The result also has the local
+ * member's rejoins, which are marked as such, and the linked report.
+ */
 export function deduplicateElections(
   elections: readonly Election[],
   localId: number,
   linkedElection?: Election,
 ): Election[] {
-  const uniqueElections = elections.filter(({ reporterId }) => reporterId === localId);
-  for (const election of elections) {
-    const epoch = getResultingEpoch(election);
-    const isSameElection = (other: Election): boolean =>
-      Math.abs(other.at - election.at) < sameElectionWindowMs &&
-      (getResultingEpoch(other) ?? epoch) === epoch;
-    const isNew = epoch !== null && !isRejoin(election) && !uniqueElections.some(isSameElection);
+  const mark = (election: Election): Election => ({
+    ...election,
+    isRejoin: hasFoundActiveLeader(election) || elections.some((other) => endsAfter(election, other)),
+  });
+  const uniqueElections = elections.filter(({ reporterId }) => reporterId === localId).map(mark);
+  for (const election of elections.filter(({ reporterId }) => reporterId !== localId)) {
+    const report = mark(election);
+    const result = getResult(election);
+    const isNew =
+      result !== null &&
+      report.isRejoin === false &&
+      !uniqueElections.some((other) => {
+        const otherResult = getResult(other);
+        return otherResult === null
+          ? Math.abs(other.at - election.at) < sameElectionWindowMs
+          : other.isRejoin === false && isSameResult(otherResult, result);
+      });
     // Disable autoplay for a remote report, because the local member may soon report the same election.
-    if (election.reporterId !== localId && (election === linkedElection || isNew))
-      uniqueElections.push({ ...election, receivedMs: -Infinity });
+    if (election === linkedElection || isNew) uniqueElections.push({ ...report, receivedMs: -Infinity });
   }
   return uniqueElections;
 }
 
-/** Returns the epoch in which an election ended, or null while it is in progress. */
-function getResultingEpoch({ events }: Election): number | null {
+/** Returns the role change that ended an election, or null while it is in progress. */
+function getResult({ events }: Election): RoleEvent | null {
   const lastEvent = events.at(-1);
-  return lastEvent?.kind === "role" && !isLeaderless(lastEvent.role) ? lastEvent.epoch : null;
+  return lastEvent?.kind === "role" && !isLeaderless(lastEvent.role) ? lastEvent : null;
+}
+
+function isSameResult(a: RoleEvent, b: RoleEvent): boolean {
+  return a.epoch === b.epoch && a.leader === b.leader;
+}
+
+/** Returns whether `other` shows that the leader was already serving when the reporter found it. */
+function endsAfter(election: Election, other: Election): boolean {
+  const [result, otherResult] = [getResult(election), getResult(other)];
+  if (result === null || otherResult === null || result.role === "leader") return false;
+  const toleranceMs = election.reporterId === other.reporterId ? 0 : sameElectionWindowMs;
+  return isSameResult(result, otherResult) && result.at > otherResult.at + toleranceMs;
 }
 
 /**
  * Returns whether the reporter only found a leader that was already established, after a restart or after
  * losing contact with that same leader.
  */
-export function isRejoin({ events, previousLeaderId, reporterId }: Election): boolean {
+function hasFoundActiveLeader({ events, previousLeaderId, reporterId }: Election): boolean {
   const lastEvent = events.at(-1);
   const leaderId = lastEvent?.kind === "role" ? lastEvent.leader : undefined;
   if (leaderId === undefined || leaderId === reporterId) return false;
@@ -111,19 +135,16 @@ export function isRejoin({ events, previousLeaderId, reporterId }: Election): bo
   return events.some((event) => event.kind === "vote" && event.from === leaderId && event.state === "leader");
 }
 
-/**
- * Returns the first election of each epoch. Later elections in the same epoch only reflect members rejoining
- * the existing leader.
- */
-export function findLeaderChanges(elections: readonly Election[]): Election[] {
-  return elections
-    .toSorted((a, b) => a.at - b.at)
-    .filter(
-      (election, i, sortedElections) =>
-        sortedElections.findIndex(
-          (otherElection) => getResultingEpoch(otherElection) === getResultingEpoch(election),
-        ) === i,
-    );
+/** Returns one report per election, oldest first and without rejoins. */
+export function findLeaderChanges(elections: readonly Election[], localId: number): Election[] {
+  return deduplicateElections(elections, localId)
+    .filter(({ isRejoin }) => isRejoin === false)
+    .toSorted((a, b) => a.at - b.at);
+}
+
+function formatElectionTitle({ reporterId, isRejoin }: Election, localId: number): string {
+  if (isRejoin === true) return `member ${reporterId} joins the leader`;
+  return reporterId === localId ? "leader election" : `leader election (member ${reporterId})`;
 }
 
 /** Infers the members' roles at the time of a past transaction from the transaction's trace steps. */
@@ -168,8 +189,8 @@ export function listAnimations(
   }));
   const electionEntries = elections.map((election): AnimationEntry => ({
     key: getElectionKey(election),
-    kind: "election",
-    title: election.reporterId === id ? "leader election" : `leader election (member ${election.reporterId})`,
+    kind: election.isRejoin === true ? "rejoin" : "election",
+    title: formatElectionTitle(election, id),
     at: election.at,
     receivedMs: election.receivedMs,
     build: () => buildElectionAnimation(election, members),

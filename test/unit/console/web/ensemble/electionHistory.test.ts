@@ -4,6 +4,7 @@ import {
   extractElections,
   findLeaderChanges,
   findLinkedElection,
+  listAnimations,
 } from "../../../../../src/console/web/ensemble/electionHistory.ts";
 import type { ReceivedEvent } from "../../../../../src/console/web/mergeEvents.ts";
 
@@ -75,7 +76,7 @@ describe("the election history", () => {
       createRoleEvent(1, i * 9000 + 200, 2, epoch),
     ]);
     expect(
-      findLeaderChanges(extractElections(events, 1, 0)).map(({ at: timestamp }) => timestamp),
+      findLeaderChanges(extractElections(events, 1, 0), 1).map(({ at: timestamp }) => timestamp),
     ).to.deep.equal([0, 18_000]);
   });
 
@@ -83,5 +84,59 @@ describe("the election history", () => {
     expect(findLinkedElection(allElections, 2, 60_290)).to.include({ reporterId: 2, at: 60_020 });
     expect(findLinkedElection(allElections, 3, 60_010)).to.include({ reporterId: 1, at: 60_000 });
     expect(findLinkedElection(allElections, 3, 90_000)).to.equal(undefined);
+  });
+});
+
+describe("the list of election replays on member 1", () => {
+  const report = (id: number, start: number, end: number, leader = 2) =>
+    extractElections([createRoleEvent(id, start), createRoleEvent(id, end, leader, 2)], id, 0);
+  const list = (...reports: ReturnType<typeof report>[]) =>
+    listAnimations(
+      { id: 1, members: [], epoch: 2 },
+      [],
+      deduplicateElections(reports.flat(), 1),
+      undefined,
+      undefined,
+    );
+  const listTitles = (...reports: ReturnType<typeof report>[]) => list(...reports).map(({ title }) => title);
+
+  it("has one election if another member has waited for a quorum", () => {
+    expect(listTitles(report(1, 9000, 9300), report(2, 0, 9290))).to.deep.equal(["leader election"]);
+  });
+
+  it("has one election if a paused leader returns after it", () => {
+    expect(listTitles(report(1, 0, 300), report(3, 9000, 9100))).to.deep.equal(["leader election"]);
+  });
+
+  it("has one election if a member was partitioned before, during and after it", () => {
+    expect(listTitles(report(1, 9000, 9300), report(3, 0, 20_000))).to.deep.equal(["leader election"]);
+  });
+
+  it("distinguishes the local member's late return from the election", () => {
+    const entries = list(report(1, 9000, 9100), report(2, 0, 300));
+    expect(entries.map(({ title }) => title)).to.deep.equal([
+      "leader election (member 2)",
+      "member 1 joins the leader",
+    ]);
+    expect(entries.map(({ kind }) => kind)).to.deep.equal(["election", "rejoin"]);
+    expect(entries[1].build().frames.at(-1)?.caption).to.equal(
+      "Member 2 is the leader for epoch 2. Member 1 synchronizes with it.",
+    );
+  });
+
+  it("keeps the election if the local member rejoins within seconds", () => {
+    const leaderVote = { kind: "vote", at: 1100, from: 2, for: 2, state: "leader" } as ReceivedEvent;
+    const events = [createRoleEvent(1, 1000), leaderVote, createRoleEvent(1, 1200, 2, 2)];
+    expect(listTitles(extractElections(events, 1, 0), report(2, 0, 300))).to.deep.equal([
+      "leader election (member 2)",
+      "member 1 joins the leader",
+    ]);
+  });
+
+  it("has one election if the local member finds the same leader twice within seconds", () => {
+    expect(listTitles(report(1, 0, 300), report(1, 2000, 2100))).to.deep.equal([
+      "leader election",
+      "member 1 joins the leader",
+    ]);
   });
 });
