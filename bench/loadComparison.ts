@@ -151,8 +151,7 @@ function recordMeasurement(row: Row, server: ServerName, measurement: Measuremen
     { id: row.name, title: `${row.title}, ${formatCount(row.connections, "connection")}` },
     server,
     {
-      // Service discovery runs at a fixed rate.
-      throughput: row.workload === "discovery" ? Number.NaN : perSecond,
+      throughput: perSecond,
       p50Ms,
       p99Ms,
       maxMs,
