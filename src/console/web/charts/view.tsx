@@ -44,12 +44,17 @@ export function ChartsView(): JSX.Element | null {
   const axis = { start: (Math.ceil(endMs / stepMs) - bucketCount + 1) * stepMs, stepMs, bucketCount };
   const members = queries.map((member) => toMemberChartData(member, axis, selectedTime));
   const visibleElections = findLeaderChanges(elections.value, server.value.id).filter(
-    ({ at }) => at >= axis.start && at <= endMs,
+    ({ listedAt }) => listedAt >= axis.start && listedAt <= endMs,
   );
   const navigateTo = (...segments: string[]): void => navigate("charts", segments);
   const onSelect = (timestamp: number): void =>
     navigateTo(memberSegment, range, new Date(timestamp).toISOString());
-  const sharedProps = { axis, selectedTime, electionTimes: visibleElections.map(({ at }) => at), onSelect };
+  const sharedProps = {
+    axis,
+    selectedTime,
+    electionTimes: visibleElections.map(({ listedAt }) => listedAt),
+    onSelect,
+  };
   return (
     <div class="page">
       <div class="panel">
@@ -110,7 +115,7 @@ export function ChartsView(): JSX.Element | null {
                   key={getElectionKey(election)}
                   href={buildHref("ensemble", getElectionKey(election).split("/"))}
                 >
-                  {formatTime(election.at)}
+                  {formatTime(election.listedAt)}
                 </a>
               ))}
             </p>

@@ -31,7 +31,11 @@ export function extractElections(
   for (const event of electionEvents) {
     if (event.kind !== "vote" && event.kind !== "role") continue;
     const { at, receivedMs } = event;
-    if (previousTimestamp < startedAt && at >= startedAt) leaderId = events = null;
+    if (previousTimestamp < startedAt && at >= startedAt) {
+      // The member looks for a leader again after the restart, which replaces an unfinished report.
+      if (events !== null) elections.pop();
+      leaderId = events = null;
+    }
     previousTimestamp = at;
     const isLooking =
       event.kind === "vote"
@@ -72,6 +76,13 @@ export function findLinkedElection(
   );
 }
 
+/** A report that has been compared with the reports of the other members. */
+export interface ListedElection extends Election {
+  readonly isRejoin: boolean;
+  /** The time to display, which is the same for all reports of one election. */
+  readonly listedAt: number;
+}
+
 /**
  * Returns one report per election, preferring the local member's report. The result also has the local
  * member's rejoins, which are marked as such, and the linked report.
@@ -80,28 +91,40 @@ export function deduplicateElections(
   elections: readonly Election[],
   localId: number,
   linkedElection?: Election,
-): Election[] {
-  const mark = (election: Election): Election => ({
-    ...election,
-    isRejoin: hasFoundActiveLeader(election) || elections.some((other) => endsAfter(election, other)),
-  });
+): ListedElection[] {
+  const participants = elections.filter(
+    (election) => !hasFoundActiveLeader(election) && !elections.some((other) => endsAfter(election, other)),
+  );
+  const mark = (election: Election): ListedElection => {
+    const isRejoin = !participants.includes(election);
+    return {
+      ...election,
+      isRejoin,
+      listedAt: isRejoin ? election.at : findStartTime(election, participants),
+    };
+  };
   const uniqueElections = elections.filter(({ reporterId }) => reporterId === localId).map(mark);
   for (const election of elections.filter(({ reporterId }) => reporterId !== localId)) {
     const report = mark(election);
-    const result = getResult(election);
-    const isNew =
-      result !== null &&
-      report.isRejoin === false &&
-      !uniqueElections.some((other) => {
-        const otherResult = getResult(other);
-        return otherResult === null
-          ? Math.abs(other.at - election.at) < sameElectionWindowMs
-          : other.isRejoin === false && isSameResult(otherResult, result);
-      });
+    const isSameElection = (other: ListedElection): boolean =>
+      getResult(other) === null
+        ? Math.abs(other.at - election.at) < sameElectionWindowMs
+        : !other.isRejoin && hasSameResult(other, election);
+    const isNew = getResult(election) !== null && !report.isRejoin && !uniqueElections.some(isSameElection);
     // Disable autoplay for a remote report, because the local member may soon report the same election.
     if (election === linkedElection || isNew) uniqueElections.push({ ...report, receivedMs: -Infinity });
   }
   return uniqueElections;
+}
+
+/**
+ * Returns the time at which the last serving member lost the previous leader. If all members have restarted,
+ * returns the time at which the first one began to look for a leader.
+ */
+function findStartTime(election: Election, participants: readonly Election[]): number {
+  const reports = participants.filter((other) => other === election || hasSameResult(other, election));
+  const lossTimes = reports.filter(({ previousLeaderId }) => previousLeaderId !== null).map(({ at }) => at);
+  return lossTimes.length > 0 ? Math.max(...lossTimes) : Math.min(...reports.map(({ at }) => at));
 }
 
 /** Returns the role change that ended an election, or null while it is in progress. */
@@ -110,8 +133,9 @@ function getResult({ events }: Election): RoleEvent | null {
   return lastEvent?.kind === "role" && !isLeaderless(lastEvent.role) ? lastEvent : null;
 }
 
-function isSameResult(a: RoleEvent, b: RoleEvent): boolean {
-  return a.epoch === b.epoch && a.leader === b.leader;
+function hasSameResult(election: Election, other: Election): boolean {
+  const [a, b] = [getResult(election), getResult(other)];
+  return a !== null && b !== null && a.epoch === b.epoch && a.leader === b.leader;
 }
 
 /** Returns whether `other` shows that the leader was already serving when the reporter found it. */
@@ -119,7 +143,7 @@ function endsAfter(election: Election, other: Election): boolean {
   const [result, otherResult] = [getResult(election), getResult(other)];
   if (result === null || otherResult === null || result.role === "leader") return false;
   const toleranceMs = election.reporterId === other.reporterId ? 0 : sameElectionWindowMs;
-  return isSameResult(result, otherResult) && result.at > otherResult.at + toleranceMs;
+  return hasSameResult(election, other) && result.at > otherResult.at + toleranceMs;
 }
 
 /**
@@ -136,14 +160,14 @@ function hasFoundActiveLeader({ events, previousLeaderId, reporterId }: Election
 }
 
 /** Returns one report per election, oldest first and without rejoins. */
-export function findLeaderChanges(elections: readonly Election[], localId: number): Election[] {
+export function findLeaderChanges(elections: readonly Election[], localId: number): ListedElection[] {
   return deduplicateElections(elections, localId)
-    .filter(({ isRejoin }) => isRejoin === false)
-    .toSorted((a, b) => a.at - b.at);
+    .filter(({ isRejoin }) => !isRejoin)
+    .toSorted((a, b) => a.listedAt - b.listedAt);
 }
 
-function formatElectionTitle({ reporterId, isRejoin }: Election, localId: number): string {
-  if (isRejoin === true) return `member ${reporterId} joins the leader`;
+function formatElectionTitle({ reporterId, isRejoin }: ListedElection, localId: number): string {
+  if (isRejoin) return `member ${reporterId} joins the leader`;
   return reporterId === localId ? "leader election" : `leader election (member ${reporterId})`;
 }
 
@@ -167,7 +191,7 @@ const maxListedWrites = 30;
 export function listAnimations(
   { id, members, epoch }: Pick<ServerEvent, "id" | "members" | "epoch">,
   txns: readonly (TxnEvent & ReceiveContext)[],
-  elections: readonly Election[],
+  elections: readonly ListedElection[],
   selectedKey: string | undefined,
   localSessionId: string | undefined,
 ): readonly AnimationEntry[] {
@@ -189,9 +213,9 @@ export function listAnimations(
   }));
   const electionEntries = elections.map((election): AnimationEntry => ({
     key: getElectionKey(election),
-    kind: election.isRejoin === true ? "rejoin" : "election",
+    kind: election.isRejoin ? "rejoin" : "election",
     title: formatElectionTitle(election, id),
-    at: election.at,
+    at: election.listedAt,
     receivedMs: election.receivedMs,
     build: () => buildElectionAnimation(election, members),
   }));

@@ -140,3 +140,46 @@ describe("the list of election replays on member 1", () => {
     ]);
   });
 });
+
+describe("the time of an election", () => {
+  const electionEvents = (id: number, start: number) => [
+    createRoleEvent(id, start),
+    createRoleEvent(id, 30_000, 2, 2),
+  ];
+  const afterRestart = (id: number, start: number) => extractElections(electionEvents(id, start), id, start);
+  const afterServing = (id: number, start: number) =>
+    extractElections([createRoleEvent(id, 0, 3), ...electionEvents(id, start)], id, 0);
+  const getTimesOnAllMembers = (...reports: ReturnType<typeof afterRestart>[]) =>
+    [1, 2, 3].flatMap((id) =>
+      listAnimations(
+        { id, members: [], epoch: 2 },
+        [],
+        findLeaderChanges(reports.flat(), id),
+        undefined,
+        undefined,
+      ).map(({ at }) => at),
+    );
+
+  it("is the loss of the quorum, not the restart that restores it", () => {
+    expect(getTimesOnAllMembers(afterRestart(2, 29_000), afterServing(3, 1000))).to.deep.equal([
+      1000, 1000, 1000,
+    ]);
+  });
+
+  it("is the loss of the leader, not the earlier isolation of one member", () => {
+    expect(getTimesOnAllMembers(afterServing(1, 1000), afterServing(2, 9000))).to.deep.equal([
+      9000, 9000, 9000,
+    ]);
+  });
+
+  it("is the first start if all members have restarted", () => {
+    expect(getTimesOnAllMembers(afterRestart(1, 9000), afterRestart(2, 1000))).to.deep.equal([
+      1000, 1000, 1000,
+    ]);
+  });
+
+  it("is listed once if the member restarts during the election", () => {
+    const reports = extractElections([createRoleEvent(1, 1000), ...electionEvents(1, 9000)], 1, 9000);
+    expect(getTimesOnAllMembers(reports)).to.deep.equal([9000, 9000, 9000]);
+  });
+});
