@@ -138,8 +138,8 @@ export const ensembleScenarios: readonly Scenario[] = [
         await ensemble.start([follower]);
         await page.goto(`http://127.0.0.1:${follower.adminPort}/#/ensemble`);
         // The console cannot reach the other members, so it knows only how this member rejoined.
-        await page.locator("option", { hasText: "joins the leader" }).waitFor({ state: "attached" });
-        equal(await page.locator("option", { hasText: "leader election" }).count(), 0);
+        await page.locator("option", { hasText: "rejoins" }).waitFor({ state: "attached" });
+        equal(await page.locator("option", { hasText: "election" }).count(), 0);
         await page.getByRole("link", { name: "Charts" }).click();
         await page.getByRole("figure").first().waitFor();
         equal(await page.getByText("Leader elections").count(), 0);

@@ -1,7 +1,12 @@
 import type { JSX } from "preact";
 import type { Quantiles } from "../../messages/feed.ts";
 import { RestartNotice, Table, TimeInput, UnreachableNotice } from "../components.tsx";
-import { findLeaderChanges, getElectionKey } from "../ensemble/electionHistory.ts";
+import {
+  deduplicateElections,
+  findLeaderChanges,
+  getElectionKey,
+  isRejoin,
+} from "../ensemble/electionHistory.ts";
 import { elections } from "../ensemble/view.tsx";
 import { feeds, localFeed, server, type MemberWithFeed } from "../feedClient.ts";
 import { formatBytes, formatMs, formatNumber, formatTime, parseTime } from "../format.ts";
@@ -43,18 +48,14 @@ export function ChartsView(): JSX.Element | null {
   const endMs = Math.min(nowMs, (selectedTime ?? nowMs) + (stepMs * bucketCount) / 2);
   const axis = { start: (Math.ceil(endMs / stepMs) - bucketCount + 1) * stepMs, stepMs, bucketCount };
   const members = queries.map((member) => toMemberChartData(member, axis, selectedTime));
-  const visibleElections = findLeaderChanges(elections.value, server.value.id).filter(
-    ({ listedAt }) => listedAt >= axis.start && listedAt <= endMs,
+  const leaderElections = elections.value.filter((election) => !isRejoin(election));
+  const visibleElections = findLeaderChanges(deduplicateElections(leaderElections, server.value.id)).filter(
+    ({ at }) => at >= axis.start && at <= endMs,
   );
   const navigateTo = (...segments: string[]): void => navigate("charts", segments);
   const onSelect = (timestamp: number): void =>
     navigateTo(memberSegment, range, new Date(timestamp).toISOString());
-  const sharedProps = {
-    axis,
-    selectedTime,
-    electionTimes: visibleElections.map(({ listedAt }) => listedAt),
-    onSelect,
-  };
+  const sharedProps = { axis, selectedTime, electionTimes: visibleElections.map(({ at }) => at), onSelect };
   return (
     <div class="page">
       <div class="panel">
@@ -115,7 +116,7 @@ export function ChartsView(): JSX.Element | null {
                   key={getElectionKey(election)}
                   href={buildHref("ensemble", getElectionKey(election).split("/"))}
                 >
-                  {formatTime(election.listedAt)}
+                  {formatTime(election.at)}
                 </a>
               ))}
             </p>

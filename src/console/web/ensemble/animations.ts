@@ -120,8 +120,19 @@ export interface Election {
   readonly receivedMs: number;
   /** In chronological order. */
   readonly events: readonly (VoteEvent | RoleEvent)[];
-  /** Whether the reporter only joined an elected leader. Set once all members' reports have been compared. */
-  readonly isRejoin?: boolean;
+  /** Present if the reporter restarted before it found a leader. */
+  readonly restartedAt?: number;
+}
+
+/** Returns the epoch in which an election ended, or null if it has no result. */
+export function getResultingEpoch({ events }: Pick<Election, "events">): number | null {
+  const lastEvent = events.at(-1);
+  return lastEvent?.kind === "role" && !isLeaderless(lastEvent.role) ? lastEvent.epoch : null;
+}
+
+/** Returns whether the reporter returned to the epoch that it left, in which case nobody was elected. */
+export function endsInSameEpoch(election: Pick<Election, "events">): boolean {
+  return election.events[0].epoch === getResultingEpoch(election);
 }
 
 /** Builds the animation of an election from one member's point of view. */
@@ -129,7 +140,7 @@ export function buildElectionAnimation(
   election: Omit<Election, "receivedMs">,
   members: readonly MemberStatus[],
 ): Animation {
-  const { reporterId, previousLeaderId, events } = election;
+  const { reporterId, previousLeaderId, events, restartedAt } = election;
   const voterIds = getVoterIds(members);
   const activeIds = new Set(
     events.flatMap((event) => (event.kind === "vote" ? [event.from, event.for] : event.id)),
@@ -213,10 +224,9 @@ export function buildElectionAnimation(
         leader === null
           ? `Member ${event.id} has found the leader`
           : `Member ${leader} is the leader for epoch ${event.epoch}`;
-      const syncText =
-        election.isRejoin === true
-          ? `Member ${reporterId} synchronizes with it`
-          : "Followers synchronize with it, and writes resume";
+      const syncText = endsInSameEpoch(election)
+        ? `Member ${reporterId} synchronizes with it`
+        : "Followers synchronize with it, and writes resume";
       addFrame("Leader", `${leaderText}. ${syncText}.`, event.at, { leader });
       return { frames, client: null, zxid: null, isInProgress: false };
     }
@@ -240,7 +250,8 @@ export function buildElectionAnimation(
     checkQuorum(event);
   }
   flushInitialVotes();
-  return { frames, client: null, zxid: null, isInProgress: true };
+  if (restartedAt !== undefined) addFrame("No leader", `Member ${reporterId} restarts.`, restartedAt);
+  return { frames, client: null, zxid: null, isInProgress: restartedAt === undefined };
 }
 
 /** Returns whether a member with this role has no leader. A read-only member is also looking for a leader. */

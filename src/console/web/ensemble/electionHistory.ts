@@ -1,15 +1,17 @@
-import type { MemberStatus, RoleEvent, ServerEvent, TxnEvent } from "../../messages/feed.ts";
+import type { MemberStatus, ServerEvent, TxnEvent } from "../../messages/feed.ts";
 import type { ReceiveContext, ReceivedEvent } from "../mergeEvents.ts";
 import {
   buildElectionAnimation,
   buildWriteAnimation,
+  endsInSameEpoch,
   formatTxnTitle,
+  getResultingEpoch,
   isLeaderless,
   type AnimationEntry,
   type Election,
 } from "./animations.ts";
 
-/** How far the times in two members' reports of one election may differ, including clock skew. */
+/** Members that start looking for a leader within this window are considered part of the same election. */
 const sameElectionWindowMs = 5000;
 
 /**
@@ -32,8 +34,8 @@ export function extractElections(
     if (event.kind !== "vote" && event.kind !== "role") continue;
     const { at, receivedMs } = event;
     if (previousTimestamp < startedAt && at >= startedAt) {
-      // The member looks for a leader again after the restart, which replaces an unfinished report.
-      if (events !== null) elections.pop();
+      if (events !== null)
+        elections[elections.length - 1] = { ...elections[elections.length - 1], restartedAt: startedAt };
       leaderId = events = null;
     }
     previousTimestamp = at;
@@ -76,81 +78,33 @@ export function findLinkedElection(
   );
 }
 
-/** A report that has been compared with the reports of the other members. */
-export interface ListedElection extends Election {
-  readonly isRejoin: boolean;
-  /** The time to display, which is the same for all reports of one election. */
-  readonly listedAt: number;
-}
-
-/**
- * Returns one report per election, preferring the local member's report. The result also has the local
- * member's rejoins, which are marked as such, and the linked report.
- */
+/** Merges the reports of one election that start at about the same time, preferring the local member's. */
 export function deduplicateElections(
   elections: readonly Election[],
   localId: number,
   linkedElection?: Election,
-): ListedElection[] {
-  const participants = elections.filter(
-    (election) => !hasFoundActiveLeader(election) && !elections.some((other) => endsAfter(election, other)),
-  );
-  const mark = (election: Election): ListedElection => {
-    const isRejoin = !participants.includes(election);
-    return {
-      ...election,
-      isRejoin,
-      listedAt: isRejoin ? election.at : findStartTime(election, participants),
-    };
-  };
-  const uniqueElections = elections.filter(({ reporterId }) => reporterId === localId).map(mark);
-  for (const election of elections.filter(({ reporterId }) => reporterId !== localId)) {
-    const report = mark(election);
-    const isSameElection = (other: ListedElection): boolean =>
-      getResult(other) === null
-        ? Math.abs(other.at - election.at) < sameElectionWindowMs
-        : !other.isRejoin && hasSameResult(other, election);
-    const isNew = getResult(election) !== null && !report.isRejoin && !uniqueElections.some(isSameElection);
+): Election[] {
+  const uniqueElections = elections.filter(({ reporterId }) => reporterId === localId);
+  for (const election of elections) {
+    const epoch = getResultingEpoch(election);
+    const isSameElection = (other: Election): boolean =>
+      !endsInSameEpoch(other) &&
+      Math.abs(other.at - election.at) < sameElectionWindowMs &&
+      (getResultingEpoch(other) ?? epoch) === epoch;
+    const isNew = epoch !== null && !isRejoin(election) && !uniqueElections.some(isSameElection);
     // Disable autoplay for a remote report, because the local member may soon report the same election.
-    if (election === linkedElection || isNew) uniqueElections.push({ ...report, receivedMs: -Infinity });
+    if (election.reporterId !== localId && (election === linkedElection || isNew))
+      uniqueElections.push({ ...election, receivedMs: -Infinity });
   }
   return uniqueElections;
-}
-
-/**
- * Returns the time at which the last serving member lost the previous leader. If all members have restarted,
- * returns the time at which the first one began to look for a leader.
- */
-function findStartTime(election: Election, participants: readonly Election[]): number {
-  const reports = participants.filter((other) => other === election || hasSameResult(other, election));
-  const lossTimes = reports.filter(({ previousLeaderId }) => previousLeaderId !== null).map(({ at }) => at);
-  return lossTimes.length > 0 ? Math.max(...lossTimes) : Math.min(...reports.map(({ at }) => at));
-}
-
-/** Returns the role change that ended an election, or null while it is in progress. */
-function getResult({ events }: Election): RoleEvent | null {
-  const lastEvent = events.at(-1);
-  return lastEvent?.kind === "role" && !isLeaderless(lastEvent.role) ? lastEvent : null;
-}
-
-function hasSameResult(election: Election, other: Election): boolean {
-  const [a, b] = [getResult(election), getResult(other)];
-  return a !== null && b !== null && a.epoch === b.epoch && a.leader === b.leader;
-}
-
-/** Returns whether `other` shows that the leader was already serving when the reporter found it. */
-function endsAfter(election: Election, other: Election): boolean {
-  const [result, otherResult] = [getResult(election), getResult(other)];
-  if (result === null || otherResult === null || result.role === "leader") return false;
-  const toleranceMs = election.reporterId === other.reporterId ? 0 : sameElectionWindowMs;
-  return hasSameResult(election, other) && result.at > otherResult.at + toleranceMs;
 }
 
 /**
  * Returns whether the reporter only found a leader that was already established, after a restart or after
  * losing contact with that same leader.
  */
-function hasFoundActiveLeader({ events, previousLeaderId, reporterId }: Election): boolean {
+export function isRejoin({ events, previousLeaderId, reporterId }: Election): boolean {
+  if (endsInSameEpoch({ events })) return true;
   const lastEvent = events.at(-1);
   const leaderId = lastEvent?.kind === "role" ? lastEvent.leader : undefined;
   if (leaderId === undefined || leaderId === reporterId) return false;
@@ -159,16 +113,27 @@ function hasFoundActiveLeader({ events, previousLeaderId, reporterId }: Election
   return events.some((event) => event.kind === "vote" && event.from === leaderId && event.state === "leader");
 }
 
-/** Returns one report per election, oldest first and without rejoins. */
-export function findLeaderChanges(elections: readonly Election[], localId: number): ListedElection[] {
-  return deduplicateElections(elections, localId)
-    .filter(({ isRejoin }) => !isRejoin)
-    .toSorted((a, b) => a.listedAt - b.listedAt);
+/**
+ * Returns the first election of each epoch. Later elections in the same epoch only reflect members rejoining
+ * the existing leader.
+ */
+export function findLeaderChanges(elections: readonly Election[]): Election[] {
+  return elections
+    .toSorted((a, b) => a.at - b.at)
+    .filter(
+      (election, i, sortedElections) =>
+        sortedElections.findIndex(
+          (otherElection) => getResultingEpoch(otherElection) === getResultingEpoch(election),
+        ) === i,
+    );
 }
 
-function formatElectionTitle({ reporterId, isRejoin }: ListedElection, localId: number): string {
-  if (isRejoin) return `member ${reporterId} joins the leader`;
-  return reporterId === localId ? "leader election" : `leader election (member ${reporterId})`;
+function formatElectionTitle(election: Election, localId: number): string {
+  const member = `member ${election.reporterId}`;
+  const epoch = getResultingEpoch(election);
+  if (epoch === null) return `${member} has no leader`;
+  if (endsInSameEpoch(election)) return `${member} rejoins`;
+  return `epoch ${epoch} election${election.reporterId === localId ? "" : ` (${member})`}`;
 }
 
 /** Infers the members' roles at the time of a past transaction from the transaction's trace steps. */
@@ -191,7 +156,7 @@ const maxListedWrites = 30;
 export function listAnimations(
   { id, members, epoch }: Pick<ServerEvent, "id" | "members" | "epoch">,
   txns: readonly (TxnEvent & ReceiveContext)[],
-  elections: readonly ListedElection[],
+  elections: readonly Election[],
   selectedKey: string | undefined,
   localSessionId: string | undefined,
 ): readonly AnimationEntry[] {
@@ -213,9 +178,9 @@ export function listAnimations(
   }));
   const electionEntries = elections.map((election): AnimationEntry => ({
     key: getElectionKey(election),
-    kind: election.isRejoin ? "rejoin" : "election",
+    kind: endsInSameEpoch(election) ? "rejoin" : "election",
     title: formatElectionTitle(election, id),
-    at: election.listedAt,
+    at: election.at,
     receivedMs: election.receivedMs,
     build: () => buildElectionAnimation(election, members),
   }));

@@ -93,7 +93,6 @@ function MissedElectionButton({ player, entries }: PlayerControlsProps): JSX.Ele
     !isAutoplayOff ||
     currentEntry === undefined ||
     election === undefined ||
-    election.key === currentEntry.key ||
     election.at <= currentEntry.at
   )
     return null;

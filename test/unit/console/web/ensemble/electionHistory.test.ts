@@ -8,7 +8,12 @@ import {
 } from "../../../../../src/console/web/ensemble/electionHistory.ts";
 import type { ReceivedEvent } from "../../../../../src/console/web/mergeEvents.ts";
 
-function createRoleEvent(id: number, timestamp: number, leader?: number, epoch = 1): ReceivedEvent {
+function createRoleEvent(
+  id: number,
+  timestamp: number,
+  leader?: number,
+  epoch = leader === undefined ? 0 : 1,
+): ReceivedEvent {
   const roleFields =
     leader === undefined ? ({ role: "looking" } as const) : ({ role: "follower", leader } as const);
   return { kind: "role", at: timestamp, id, epoch, receivedMs: 1, members: [], ...roleFields };
@@ -76,7 +81,7 @@ describe("the election history", () => {
       createRoleEvent(1, i * 9000 + 200, 2, epoch),
     ]);
     expect(
-      findLeaderChanges(extractElections(events, 1, 0), 1).map(({ at: timestamp }) => timestamp),
+      findLeaderChanges(extractElections(events, 1, 0)).map(({ at: timestamp }) => timestamp),
     ).to.deep.equal([0, 18_000]);
   });
 
@@ -87,9 +92,13 @@ describe("the election history", () => {
   });
 });
 
-describe("the list of election replays on member 1", () => {
-  const report = (id: number, start: number, end: number, leader = 2) =>
-    extractElections([createRoleEvent(id, start), createRoleEvent(id, end, leader, 2)], id, 0);
+describe("the election replays on member 1", () => {
+  const report = (id: number, start: number, previousEpoch: number) =>
+    extractElections(
+      [createRoleEvent(id, start, undefined, previousEpoch), createRoleEvent(id, 30_000, 2, 2)],
+      id,
+      0,
+    );
   const list = (...reports: ReturnType<typeof report>[]) =>
     listAnimations(
       { id: 1, members: [], epoch: 2 },
@@ -98,88 +107,36 @@ describe("the list of election replays on member 1", () => {
       undefined,
       undefined,
     );
-  const listTitles = (...reports: ReturnType<typeof report>[]) => list(...reports).map(({ title }) => title);
 
-  it("has one election if another member has waited for a quorum", () => {
-    expect(listTitles(report(1, 9000, 9300), report(2, 0, 9290))).to.deep.equal(["leader election"]);
-  });
-
-  it("has one election if a paused leader returns after it", () => {
-    expect(listTitles(report(1, 0, 300), report(3, 9000, 9100))).to.deep.equal(["leader election"]);
-  });
-
-  it("has one election if a member was partitioned before, during and after it", () => {
-    expect(listTitles(report(1, 9000, 9300), report(3, 0, 20_000))).to.deep.equal(["leader election"]);
-  });
-
-  it("distinguishes the local member's late return from the election", () => {
-    const entries = list(report(1, 9000, 9100), report(2, 0, 300));
-    expect(entries.map(({ title }) => title)).to.deep.equal([
-      "leader election (member 2)",
-      "member 1 joins the leader",
+  it("name the epoch, so that two reports of one election are recognizable", () => {
+    expect(list(report(1, 9000, 1), report(2, 0, 1)).map(({ title }) => title)).to.deep.equal([
+      "epoch 2 election (member 2)",
+      "epoch 2 election",
     ]);
-    expect(entries.map(({ kind }) => kind)).to.deep.equal(["election", "rejoin"]);
-    expect(entries[1].build().frames.at(-1)?.caption).to.equal(
+  });
+
+  it("show a return to the same epoch as a rejoin", () => {
+    const [entry] = list(report(1, 9000, 2));
+    expect(entry).to.include({ kind: "rejoin", title: "member 1 rejoins" });
+    expect(entry.build().frames.at(-1)?.caption).to.equal(
       "Member 2 is the leader for epoch 2. Member 1 synchronizes with it.",
     );
   });
 
-  it("keeps the election if the local member rejoins within seconds", () => {
-    const leaderVote = { kind: "vote", at: 1100, from: 2, for: 2, state: "leader" } as ReceivedEvent;
-    const events = [createRoleEvent(1, 1000), leaderVote, createRoleEvent(1, 1200, 2, 2)];
-    expect(listTitles(extractElections(events, 1, 0), report(2, 0, 300))).to.deep.equal([
-      "leader election (member 2)",
-      "member 1 joins the leader",
+  it("omit another member's rejoin even if the leader's vote is missing", () => {
+    expect(list(report(3, 9000, 2))).to.deep.equal([]);
+  });
+
+  it("keep an election if the local member rejoins within seconds", () => {
+    expect(list(report(1, 2000, 2), report(2, 0, 1)).map(({ kind }) => kind)).to.deep.equal([
+      "election",
+      "rejoin",
     ]);
   });
 
-  it("has one election if the local member finds the same leader twice within seconds", () => {
-    expect(listTitles(report(1, 0, 300), report(1, 2000, 2100))).to.deep.equal([
-      "leader election",
-      "member 1 joins the leader",
-    ]);
-  });
-});
-
-describe("the time of an election", () => {
-  const electionEvents = (id: number, start: number) => [
-    createRoleEvent(id, start),
-    createRoleEvent(id, 30_000, 2, 2),
-  ];
-  const afterRestart = (id: number, start: number) => extractElections(electionEvents(id, start), id, start);
-  const afterServing = (id: number, start: number) =>
-    extractElections([createRoleEvent(id, 0, 3), ...electionEvents(id, start)], id, 0);
-  const getTimesOnAllMembers = (...reports: ReturnType<typeof afterRestart>[]) =>
-    [1, 2, 3].flatMap((id) =>
-      listAnimations(
-        { id, members: [], epoch: 2 },
-        [],
-        findLeaderChanges(reports.flat(), id),
-        undefined,
-        undefined,
-      ).map(({ at }) => at),
-    );
-
-  it("is the loss of the quorum, not the restart that restores it", () => {
-    expect(getTimesOnAllMembers(afterRestart(2, 29_000), afterServing(3, 1000))).to.deep.equal([
-      1000, 1000, 1000,
-    ]);
-  });
-
-  it("is the loss of the leader, not the earlier isolation of one member", () => {
-    expect(getTimesOnAllMembers(afterServing(1, 1000), afterServing(2, 9000))).to.deep.equal([
-      9000, 9000, 9000,
-    ]);
-  });
-
-  it("is the first start if all members have restarted", () => {
-    expect(getTimesOnAllMembers(afterRestart(1, 9000), afterRestart(2, 1000))).to.deep.equal([
-      1000, 1000, 1000,
-    ]);
-  });
-
-  it("is listed once if the member restarts during the election", () => {
-    const reports = extractElections([createRoleEvent(1, 1000), ...electionEvents(1, 9000)], 1, 9000);
-    expect(getTimesOnAllMembers(reports)).to.deep.equal([9000, 9000, 9000]);
+  it("end at a restart, so that autoplay continues", () => {
+    const entries = list(extractElections([createRoleEvent(1, 1000), createRoleEvent(1, 9000)], 1, 9000));
+    expect(entries.map((entry) => entry.build().isInProgress)).to.deep.equal([false, true]);
+    expect(entries[0].title).to.equal("member 1 has no leader");
   });
 });
