@@ -71,6 +71,7 @@ export class AnimationPlayer {
     const updatedEntry =
       animation?.isInProgress === true ? entries.find(({ key }) => key === animation.entry.key) : undefined;
     if (updatedEntry !== undefined) this.animation.value = { ...updatedEntry.build(), entry: updatedEntry };
+    else if (animation?.isInProgress === true) this.#clear();
     this.#clearIfExpired();
     const nextEntry = this.#findNextEntry();
     if (

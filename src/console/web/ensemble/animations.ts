@@ -230,7 +230,8 @@ export function buildElectionAnimation(
       addFrame("Leader", `${leaderText}. ${syncText}.`, event.at, { leader });
       return { frames, client: null, zxid: null, isInProgress: false };
     }
-    if (!hasCandidate(event) || !voterIds.includes(event.from)) continue;
+    // In a rejoin, the other members only repeat their votes from the last election.
+    if (endsInSameEpoch(election) || !hasCandidate(event) || !voterIds.includes(event.from)) continue;
     const previousVote =
       votesByMemberId.get(event.from) ?? initialVotes.find(({ from }) => from === event.from);
     if (previousVote?.for === event.for && previousVote.round === event.round) continue;

@@ -30,9 +30,12 @@ export function extractElections(
   let leaderId: number | null = null;
   let events: Election["events"][number][] | null = null;
   let previousTimestamp = Infinity;
+  let receivedMs = -Infinity;
   for (const event of electionEvents) {
     if (event.kind !== "vote" && event.kind !== "role") continue;
-    const { at, receivedMs } = event;
+    const { at } = event;
+    // Events that the console missed during a restart must not appear older than the preceding ones.
+    receivedMs = Math.max(receivedMs, event.receivedMs);
     if (previousTimestamp < startedAt && at >= startedAt) {
       if (events !== null)
         elections[elections.length - 1] = { ...elections[elections.length - 1], restartedAt: startedAt };
@@ -115,13 +118,14 @@ export function isRejoin({ events, previousLeaderId, reporterId }: Election): bo
 
 /**
  * Returns the first election of each epoch. Later elections in the same epoch only reflect members rejoining
- * the existing leader.
+ * the existing leader. Elections without a result are all included.
  */
 export function findLeaderChanges(elections: readonly Election[]): Election[] {
   return elections
     .toSorted((a, b) => a.at - b.at)
     .filter(
       (election, i, sortedElections) =>
+        getResultingEpoch(election) === null ||
         sortedElections.findIndex(
           (otherElection) => getResultingEpoch(otherElection) === getResultingEpoch(election),
         ) === i,
@@ -131,9 +135,9 @@ export function findLeaderChanges(elections: readonly Election[]): Election[] {
 function formatElectionTitle(election: Election, localId: number): string {
   const member = `member ${election.reporterId}`;
   const epoch = getResultingEpoch(election);
-  if (epoch === null) return `${member} has no leader`;
   if (endsInSameEpoch(election)) return `${member} rejoins`;
-  return `epoch ${epoch} election${election.reporterId === localId ? "" : ` (${member})`}`;
+  const title = epoch === null ? "no leader" : `epoch ${epoch} election`;
+  return election.reporterId === localId ? title : `${title} (${member})`;
 }
 
 /** Infers the members' roles at the time of a past transaction from the transaction's trace steps. */

@@ -1,4 +1,7 @@
 import { expect } from "chai";
+import type { MemberStatus } from "../../../../../src/console/messages/feed.ts";
+import { AnimationPlayer } from "../../../../../src/console/web/ensemble/animationPlayer.ts";
+import { buildElectionAnimation } from "../../../../../src/console/web/ensemble/animations.ts";
 import {
   deduplicateElections,
   extractElections,
@@ -85,6 +88,11 @@ describe("the election history", () => {
     ).to.deep.equal([0, 18_000]);
   });
 
+  it("counts a search for a leader even if an earlier search had no result", () => {
+    const reports = extractElections([createRoleEvent(1, 1000), createRoleEvent(1, 9000)], 1, 9000);
+    expect(findLeaderChanges(reports).map(({ at }) => at)).to.deep.equal([1000, 9000]);
+  });
+
   it("finds a linked election even if only another member reported it", () => {
     expect(findLinkedElection(allElections, 2, 60_290)).to.include({ reporterId: 2, at: 60_020 });
     expect(findLinkedElection(allElections, 3, 60_010)).to.include({ reporterId: 1, at: 60_000 });
@@ -137,6 +145,43 @@ describe("the election replays on member 1", () => {
   it("end at a restart, so that autoplay continues", () => {
     const entries = list(extractElections([createRoleEvent(1, 1000), createRoleEvent(1, 9000)], 1, 9000));
     expect(entries.map((entry) => entry.build().isInProgress)).to.deep.equal([false, true]);
-    expect(entries[0].title).to.equal("member 1 has no leader");
+    expect(entries[0].title).to.equal("no leader");
+  });
+
+  it("continue with the search that follows a restart, although it began before the console reconnected", () => {
+    const events = [
+      { ...createRoleEvent(1, 1000), receivedMs: performance.now() },
+      { ...createRoleEvent(1, 9000), receivedMs: -Infinity },
+    ];
+    const player = new AnimationPlayer(() => true);
+    player.setEntries(list(extractElections(events, 1, 9000)));
+    player.close();
+    expect(player.animation.value?.entry.at).to.equal(9000);
+  });
+
+  it("do not wait for a report that no longer exists", () => {
+    const player = new AnimationPlayer(() => true);
+    player.play(list(extractElections([createRoleEvent(1, 1000)], 1, 0))[0]);
+    player.setEntries([]);
+    player.close();
+    expect(player.animation.value).to.equal(null);
+  });
+
+  it("show no voting in a rejoin", () => {
+    const vote = {
+      kind: "vote",
+      at: 1000,
+      from: 1,
+      for: 1,
+      round: 1,
+      epoch: 1,
+      state: "looking",
+    } as ReceivedEvent;
+    const [rejoin] = extractElections([vote, createRoleEvent(1, 1200, 3)], 1, 0);
+    const members = [1, 2, 3].map((id) => ({ id, role: "follower", address: "" }) as MemberStatus);
+    expect(buildElectionAnimation(rejoin, members).frames.map(({ phase }) => phase)).to.deep.equal([
+      "No leader",
+      "Leader",
+    ]);
   });
 });
