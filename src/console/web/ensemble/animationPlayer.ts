@@ -68,10 +68,7 @@ export class AnimationPlayer {
   setEntries(entries: readonly AnimationEntry[]): void {
     this.#entries = entries;
     const animation = this.animation.peek();
-    const updatedEntry =
-      animation?.isInProgress === true ? entries.find(({ key }) => key === animation.entry.key) : undefined;
-    if (updatedEntry !== undefined) this.animation.value = { ...updatedEntry.build(), entry: updatedEntry };
-    else if (animation?.isInProgress === true) this.#clear();
+    if (animation?.isInProgress === true) this.#rebuild(animation.entry.key);
     this.#clearIfExpired();
     const nextEntry = this.#findNextEntry();
     if (
@@ -82,6 +79,21 @@ export class AnimationPlayer {
     )
       this.#start(nextEntry);
     else if (this.#isFrameDone) this.#advance();
+  }
+
+  /** Rebuilds the current animation, or returns to live mode if its entry no longer exists. */
+  #rebuild(currentKey: string): void {
+    const entry = this.#entries.find(({ key }) => key === currentKey);
+    if (entry === undefined) {
+      this.#clear();
+      this.isLive.value = true;
+      this.isPlaying.value = true;
+      return;
+    }
+    const animation = { ...entry.build(), entry };
+    this.animation.value = animation;
+    // An election loses its votes when it turns out to be a rejoin.
+    if (this.frameIndex.peek() >= animation.frames.length) this.#showFrame(animation.frames.length - 1);
   }
 
   /** In live mode, clears an animation that ended long ago so that the diagram shows the current state. */

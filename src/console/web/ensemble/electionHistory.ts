@@ -136,7 +136,7 @@ function formatElectionTitle(election: Election, localId: number): string {
   const member = `member ${election.reporterId}`;
   const epoch = getResultingEpoch(election);
   if (endsInSameEpoch(election)) return `${member} rejoins`;
-  const title = epoch === null ? "no leader" : `epoch ${epoch} election`;
+  const title = epoch === null ? "leader search" : `epoch ${epoch} election`;
   return election.reporterId === localId ? title : `${title} (${member})`;
 }
 

@@ -145,7 +145,7 @@ describe("the election replays on member 1", () => {
   it("end at a restart, so that autoplay continues", () => {
     const entries = list(extractElections([createRoleEvent(1, 1000), createRoleEvent(1, 9000)], 1, 9000));
     expect(entries.map((entry) => entry.build().isInProgress)).to.deep.equal([false, true]);
-    expect(entries[0].title).to.equal("no leader");
+    expect(entries[0].title).to.equal("leader search");
   });
 
   it("continue with the search that follows a restart, although it began before the console reconnected", () => {
@@ -162,9 +162,23 @@ describe("the election replays on member 1", () => {
   it("do not wait for a report that no longer exists", () => {
     const player = new AnimationPlayer(() => true);
     player.play(list(extractElections([createRoleEvent(1, 1000)], 1, 0))[0]);
+    player.stepTo(0);
     player.setEntries([]);
     player.close();
     expect(player.animation.value).to.equal(null);
+    expect([player.isPlaying.value, player.isLive.value]).to.deep.equal([true, true]);
+  });
+
+  it("move to the last frame if a paused replay becomes shorter", () => {
+    const [entry] = list(report(1, 9000, 2));
+    const animation = entry.build();
+    const frames = [...animation.frames, ...animation.frames];
+    const player = new AnimationPlayer(() => true);
+    player.play({ ...entry, build: () => ({ ...animation, frames, isInProgress: true }) });
+    player.stepTo(3);
+    player.setEntries([entry]);
+    player.close();
+    expect(player.frame.value?.phase).to.equal("Leader");
   });
 
   it("show no voting in a rejoin", () => {
