@@ -109,6 +109,7 @@ is_selected kill && run_check npm run --silent loop:kill -- --seconds "$(scale 6
 is_selected folders && run_check npm run --silent loop:folders -- --seconds "$(scale 600)"
 is_selected older && run_check npm run --silent compat:older -- --rounds 10
 is_selected suites && run_check npm run --silent compat -- --server both --quiet
+is_selected suites && run_check npx tsx compat/tools/testing/bugs.ts
 is_selected ensemble && run_check npm run --silent loop:ensemble -- --seconds "$(scale 600)"
 is_selected ensemble && run_check npm run --silent loop:reconfig -- --seconds "$(scale 600)"
 is_selected ensemble && run_check npm run --silent loop:reconfig -- --seconds "$(scale 600)" --kinds apache,zabra
