@@ -11,7 +11,7 @@ export type DataFormat = "text" | "json" | "hex" | "image";
 export const maxHexBytes = 65_536;
 const bytesPerLine = 16;
 /** Maximum number of editable lines. A textarea takes about 20 µs per line on every render or edit. */
-const maxEditorLines = 50_000;
+export const maxEditorLines = 50_000;
 /** Maximum line count for pretty-printing JSON in the editor. Longer JSON keeps its original formatting. */
 const maxPrettyJsonLines = 5000;
 

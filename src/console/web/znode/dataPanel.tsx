@@ -12,6 +12,7 @@ import {
   detectFormats,
   formatData,
   getReadOnlyReason,
+  maxEditorLines,
   maxHexBytes,
   parseEditedText,
   toEditableText,
@@ -25,6 +26,7 @@ import {
   chunkByLength,
   chunkByLines,
   detectLineEnding,
+  exceedsLineCount,
   isLongText,
   normalizeLineEndings,
 } from "./textLines.ts";
@@ -339,6 +341,8 @@ function LongText({ text, label, className }: Record<"text" | "label" | "classNa
       })),
     );
   }, [text]);
+  // Even a hidden textarea takes time for each line, which would block the page.
+  const fitsInTextarea = useMemo(() => !exceedsLineCount(text, maxEditorLines), [text]);
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key !== "a" || !(event.ctrlKey || event.metaKey)) return;
     event.preventDefault();
@@ -360,7 +364,7 @@ function LongText({ text, label, className }: Record<"text" | "label" | "classNa
           </pre>
         ))}
       </div>
-      <textarea aria-label={label} value={text} readOnly tabIndex={-1} />
+      {fitsInTextarea && <textarea aria-label={label} value={text} readOnly tabIndex={-1} />}
     </div>
   );
 }
