@@ -188,6 +188,12 @@ export const bulkOperationScenarios: readonly Scenario[] = [
     async run(context) {
       const { page, zk } = context;
       await createSampleTree(context, "/out");
+      // The browser converts long values differently from short ones.
+      await zk.set(
+        "/out/jobs/j0000000000",
+        Uint8Array.from({ length: 5000 }, (_, i) => i),
+      );
+      await zk.set("/out/jobs/j0000000001", "\ufeffé😀 text".repeat(500));
       const exportText = await runCli(context, "export", "--path", "/out");
       await visit(context, "tree/out");
       await pressButton(page, "Export…");

@@ -1,3 +1,4 @@
+import { asBytes } from "../../../../protocol/jute/strings.ts";
 import { diffTrees, type DesiredState } from "../../../client/subtree/diff.ts";
 import {
   exportLines,
@@ -7,7 +8,6 @@ import {
 } from "../../../client/subtree/jsonLinesFormat.ts";
 import { builtinPaths, quotaRoot, withQuotaRoot } from "../../../client/subtree/systemPaths.ts";
 import { emptyZnode } from "../../../client/subtree/znodeSource.ts";
-import { toBase64 } from "../../../core/auth/hashFunctions.ts";
 import { getAncestorPaths } from "../../../util/znodePaths.ts";
 import { formatCount, formatPath, getBasename } from "../format.ts";
 import { addEarlyAclChanges, matchesStoredAcl } from "./aclSafety.ts";
@@ -37,7 +37,7 @@ import { planChanges } from "./writeSteps.ts";
 /** Text and base64 conversions for export files, implemented with browser APIs. */
 const browserCodec: ByteCodec = {
   encodeUtf8: (text) => new TextEncoder().encode(text),
-  toBase64,
+  toBase64: (bytes) => btoa(asBytes(bytes).latin1Slice(0, bytes.length)),
   fromBase64(text) {
     try {
       const binary = atob(text);

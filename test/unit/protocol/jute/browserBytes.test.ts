@@ -23,6 +23,18 @@ describe("the Jute string codec in a browser", () => {
     );
   });
 
+  it("decodes long strings the same way as in Node", () => {
+    const patterns = ["abc", "\ufeffé😀", Buffer.of(0x61, 0xed, 0xa0, 0x80, 0x9f, 0xff)];
+    for (const pattern of patterns)
+      for (const length of [1023, 1024, 1025, 2048, 2049, 180_000]) {
+        const bytes = Buffer.concat([Buffer.from("<"), Buffer.alloc(length, pattern), Buffer.from(">")]);
+        const browserBytes = toBrowserBuffer(bytes);
+        const end = 1 + length;
+        expect(decodeString(browserBytes, 1, end)).to.equal(decodeString(asBytes(bytes), 1, end));
+        expect(browserBytes.latin1Slice(1, end)).to.equal(bytes.toString("latin1", 1, end));
+      }
+  });
+
   it("encodes strings the same way as in Node", () => {
     const codeUnitsArbitrary = fc.array(fc.integer({ min: 0, max: 0xffff }), { maxLength: 40 });
     fc.assert(
