@@ -230,12 +230,14 @@ export const historyScenarios: readonly Scenario[] = [
       await zk.create("/busy");
       await visit(context, "transactions");
       await getTransactionLog(page).getByText("/busy").waitFor();
+      // Playwright's queries run in the page, and computing the name of every link in the log is a long task.
+      const navigation = page.getByRole("navigation", { name: "Views" });
       await expectNoLongTasks(page, "2,000 writes per second", async () => {
         const writeRate = writeAtRate(zk, "/busy", 2000, 3000);
         await getTransactionLog(page).getByText("transactions not sampled").nth(1).waitFor();
-        await getLink(page, "Ensemble").click();
+        await getLink(navigation, "Ensemble").click();
         await page.getByRole("list", { name: "Steps" }).getByRole("button").first().waitFor();
-        await getLink(page, "Charts").click();
+        await getLink(navigation, "Charts").click();
         await page.getByRole("heading", { name: "Requests per second" }).waitFor();
         process.stdout.write(`achieved ${await writeRate} writes per second\n`);
       });
