@@ -15,6 +15,9 @@ import { getTreeRow, visit, type Scenario } from "./scenario.ts";
 
 const childCount = 20_000;
 
+const createJson = (count: number): string =>
+  JSON.stringify(Array.from({ length: count }, (_, i) => ({ host: "a.example", port: i % 10 })));
+
 /** Waits until `interceptRequest` is holding a request, which may come after tens of thousands of reads. */
 async function waitForHeldRequest(page: Page): Promise<void> {
   await page.evaluate(
@@ -105,21 +108,40 @@ const scenarios: readonly Scenario[] = [
     title: "large bulk operations: the page stays responsive while displaying and exporting large znodes",
     async run(context) {
       const { page, zk } = context;
-      const createJson = (count: number): string =>
-        JSON.stringify(Array.from({ length: count }, (_, i) => ({ host: "a.example", port: i % 10 })));
       await zk.create("/mega/json", createJson(33_000), { parents: true });
       await zk.create("/mega/bytes", new Uint8Array(1e6).fill(200));
       await zk.create("/mega/gzip", gzipSync(createJson(500_000)));
       await expectNoLongTasks(page, "large znodes", async () => {
         for (const name of ["json", "bytes", "gzip"]) {
           await visit(context, `tree/mega/${name}`);
-          await page.getByText(/^(1 MB|990 KB|15 MB \(.* as gzip)/).waitFor();
+          // Playwright's queries run in the page, so keep this one from searching the data.
+          await page.locator(".data-size", { hasText: /^(1 MB|990 KB|15 MB \(.* as gzip)/ }).waitFor();
           await page.getByRole("group", { name: "Data, line by line" }).waitFor();
           await pressButton(page, "Export…");
           await pressButton(page, "Export");
           await expectDialogText(page, "Exported 1 znode");
         }
       });
+    },
+  },
+  {
+    title: "large znodes: shows JSON that changes continuously, and then its last value",
+    async run(context) {
+      const { page, zk } = context;
+      const hosts = createJson(33_000);
+      const createValue = (state: string): string => `{"state":"${state}","hosts":${hosts}}`;
+      await zk.create("/changing", createValue("first"));
+      await visit(context, "tree/changing");
+      const waitForState = (state: string): Promise<void> =>
+        page.locator(".data-parts > :first-child", { hasText: `"state": "${state}"` }).waitFor();
+      await waitForState("first");
+      const writer = new AbortController();
+      const write = async (): Promise<void> => {
+        while (!writer.signal.aborted) await zk.set("/changing", createValue("changing"));
+      };
+      await Promise.all([write(), waitForState("changing").finally(() => writer.abort())]);
+      await zk.set("/changing", createValue("last"));
+      await waitForState("last");
     },
   },
 ];

@@ -1,6 +1,6 @@
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { escapeInvisible } from "../../../util/escapeInvisible.ts";
-import { detectSingleLineLayout, formatJson, isJson } from "./json.ts";
+import { detectSingleLineLayout, formatJson, formatJsonInChunks, isJson } from "./json.ts";
 import { detectRasterImage } from "./rasterImage.ts";
 import { exceedsLineCount, normalizeLineEndings } from "./textLines.ts";
 
@@ -44,11 +44,26 @@ export interface FormattedData {
 }
 
 export function formatData(bytes: Uint8Array, format: DataFormat): FormattedData {
+  const steps = formatDataInSteps(bytes, format);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  return step.value;
+}
+
+/** Like `formatData`, but yields wherever the caller may pause. */
+export function* formatDataInSteps(
+  bytes: Uint8Array,
+  format: DataFormat,
+): Generator<undefined, FormattedData> {
   const decodedText = format === "text" || format === "json" ? decodeUtf8(bytes) : null;
   if (decodedText === null) return { text: formatHexDump(bytes.subarray(0, maxHexBytes)), hasEscapes: false };
-  const normalizedText = normalizeLineEndings(
-    format === "json" && isJson(decodedText) ? formatJson(decodedText, "lines") : decodedText,
-  );
+  const chunks =
+    format === "json" && isJson(decodedText) ? formatJsonInChunks(decodedText, "lines") : [decodedText];
+  let normalizedText = "";
+  for (const chunk of chunks) {
+    normalizedText += normalizeLineEndings(chunk);
+    yield;
+  }
   const text = /^[\n\t -~]*$/.test(normalizedText) ? normalizedText : escapeInvisible(normalizedText, "\n\t");
   return { text, hasEscapes: text !== normalizedText };
 }

@@ -11,6 +11,7 @@ import { applySavedData, decodeContent, type GzipStatus } from "./currentZnode.t
 import {
   detectFormats,
   formatData,
+  formatDataInSteps,
   getReadOnlyReason,
   maxEditorLines,
   maxHexBytes,
@@ -279,6 +280,14 @@ export function DataPanel({ path, data, stat, gzip }: DataPanelProps): JSX.Eleme
 
 /** Data above this size is formatted and rendered in separate tasks, to keep the page responsive. */
 const maxSyncFormatBytes = 200_000;
+/** How long formatting runs before it yields to the browser. */
+const formatSliceMs = 30;
+
+/** Formatted data and the input that produced it. */
+interface DeferredResult extends FormattedData {
+  readonly data: Uint8Array;
+  readonly format: DataFormat;
+}
 
 /**
  * Returns the formatted data. Large data is formatted asynchronously, so this briefly returns the previous
@@ -286,20 +295,30 @@ const maxSyncFormatBytes = 200_000;
  */
 function useFormattedData(data: Uint8Array, format: DataFormat): FormattedData | null {
   const isDeferred = format !== "image" && data.length > maxSyncFormatBytes;
-  const deferredResult = useSignal<FormattedData | null>(null);
+  const deferredResult = useSignal<DeferredResult | null>(null);
   const immediateResult = useMemo(
     () => (isDeferred || format === "image" ? null : formatData(data, format)),
     [data, format],
   );
+  const lastResult = deferredResult.value;
+  const isCurrent = lastResult?.data === data && lastResult.format === format;
+  // New data waits for the formatting in progress. Otherwise, a frequently changing znode would never appear.
   useEffect(() => {
     if (!isDeferred) return void (deferredResult.value = null);
-    let timer = setTimeout(() => {
-      const result = formatData(data, format);
-      timer = setTimeout(() => (deferredResult.value = result));
-    });
+    if (isCurrent) return;
+    const steps = formatDataInSteps(data, format);
+    const runSlice = (): void => {
+      // Browsers delay the timers of a hidden page, which also has no need to stay responsive.
+      const endMs = document.hidden ? Infinity : performance.now() + formatSliceMs;
+      let step = steps.next();
+      while (!step.done && performance.now() < endMs) step = steps.next();
+      const result = step.value;
+      timer = setTimeout(result ? () => (deferredResult.value = { ...result, data, format }) : runSlice);
+    };
+    let timer = setTimeout(runSlice);
     return () => clearTimeout(timer);
-  }, [data, format]);
-  return isDeferred ? deferredResult.value : immediateResult;
+  }, [isDeferred, format, isCurrent, lastResult]);
+  return isDeferred ? lastResult : immediateResult;
 }
 
 /**

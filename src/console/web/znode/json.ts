@@ -55,25 +55,34 @@ const maxIndentDepth = 100;
 
 /** Reformats JSON text, changing only the whitespace between tokens. */
 export function formatJson(text: string, layout: JsonLayout): string {
+  return [...formatJsonInChunks(text, layout)].join("");
+}
+
+/** Number of tokens and separators in a chunk, which takes a few milliseconds to format. */
+const partsPerChunk = 20_000;
+
+/** Yields the result of `formatJson` in chunks, so that the caller can pause between them. */
+export function* formatJsonInChunks(text: string, layout: JsonLayout): Generator<string, undefined> {
   const { comma, colon, isMultiline } = jsonLayouts[layout];
   let depth = 0;
-  let output = "";
+  const parts: string[] = [];
   let previousToken = "";
   const indents: string[] = [];
   const getLineBreak = (): string =>
     isMultiline && depth <= maxIndentDepth ? (indents[depth] ??= `\n${"  ".repeat(depth)}`) : "";
-  for (const token of text.match(tokenPattern) ?? []) {
+  for (const [token] of text.matchAll(tokenPattern)) {
     const isClosingBracket = token === "}" || token === "]";
     // Break the line after an opening bracket or before a closing bracket, unless the pair is empty.
     if (isClosingBracket !== (previousToken === "{" || previousToken === "[")) {
       depth += isClosingBracket ? -1 : 1;
-      output += getLineBreak();
-    } else if (previousToken === ",") output += isMultiline ? getLineBreak() || " " : comma;
-    else if (previousToken === ":") output += colon;
-    output += token;
+      parts.push(getLineBreak());
+    } else if (previousToken === ",") parts.push(isMultiline ? getLineBreak() || " " : comma);
+    else if (previousToken === ":") parts.push(colon);
+    parts.push(token);
+    if (parts.length >= partsPerChunk) yield parts.splice(0).join("");
     previousToken = token;
   }
-  return output;
+  yield parts.join("");
 }
 
 /** Returns the single-line layout that JSON text uses, or null if it has custom formatting. */

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import {
   detectFormats,
   formatData,
+  formatDataInSteps,
   getReadOnlyReason,
   parseEditedText,
   toEditableText,
@@ -82,6 +83,13 @@ describe("the znode data editor", () => {
     expect(formatData(deeplyNestedJson, "json").text.length).to.be.below(1_000_000);
     const text = '{"a":[{"b":"\\\\"},{}],"c":[],"d":"\\"{"}';
     expect(formatData(encode(text), "json").text).to.equal(JSON.stringify(JSON.parse(text), null, 2));
+  });
+
+  it("formats large JSON in many steps", () => {
+    const value = Array.from({ length: 30_000 }, (_, port) => ({ tags: [], port }));
+    const data = encode(JSON.stringify(value));
+    expect([...formatDataInSteps(data, "json")].length).to.be.above(10);
+    expect(formatData(data, "json").text).to.equal(JSON.stringify(value, null, 2));
   });
 
   it("rejects invalid JSON or hex input with a descriptive error", () => {
