@@ -100,6 +100,7 @@ async function main(): Promise<void> {
     await page.getByRole("button", { name: "Replay new election" }).click();
     await page.getByText("loses contact with the leader").waitFor();
     await showStep(page, "the higher server ID wins");
+    await page.getByText("The leader has had no contact").waitFor();
     await takeScreenshot(page, "election");
     await zk.close();
     await showOutage(page, ensemble, localMember);

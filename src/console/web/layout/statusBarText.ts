@@ -114,8 +114,11 @@ function describeMembers({
     return { tone: "bad", title: "Writes blocked.", text: `${name} cannot commit writes.` };
   }
   const missingMembers = members.filter(
-    ({ role, silentMs = 0, isStalled }) =>
-      isStalled === true || silentMs > maxNormalElectionMs || ["gone", "looking", "read-only"].includes(role),
+    ({ role, epoch = Infinity, silentMs = 0, isStalled }) =>
+      (role === "leader" && epoch < (leader?.epoch ?? 0)) ||
+      isStalled === true ||
+      silentMs > maxNormalElectionMs ||
+      ["gone", "looking", "read-only"].includes(role),
   );
   const areAllRolesKnown = members.every(({ role }) => role !== "unknown");
   const countText = `${members.length - missingMembers.length} of ${members.length} members are active.`;

@@ -131,6 +131,13 @@ describe("the status bar", () => {
     expect(status.title).to.equal("Degraded.");
   });
 
+  it("does not count a replaced leader as active", () => {
+    expect(getStatusWithLeader({}, { role: "leader", epoch: 2 }, { epoch: 1 })).to.include({
+      title: "Degraded.",
+      text: "2 of 3 members are active. Member 3 is not connected to the leader.",
+    });
+  });
+
   it("does not count a member that just disconnected as healthy", () => {
     expect(getStatusWithLeader({}, { role: "gone", silentMs: 100 }).title).to.equal("Degraded.");
   });
