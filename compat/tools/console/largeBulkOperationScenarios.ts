@@ -139,9 +139,12 @@ const scenarios: readonly Scenario[] = [
       const write = async (): Promise<void> => {
         while (!writer.signal.aborted) await zk.set("/changing", createValue("changing"));
       };
-      await Promise.all([write(), waitForState("changing").finally(() => writer.abort())]);
+      const updatingLabel = page.locator(".data-size", { hasText: "Updating…" });
+      const updates = Promise.all([waitForState("changing"), updatingLabel.waitFor()]);
+      await Promise.all([write(), updates.finally(() => writer.abort())]);
       await zk.set("/changing", createValue("last"));
       await waitForState("last");
+      await updatingLabel.waitFor({ state: "detached" });
     },
   },
 ];

@@ -206,7 +206,7 @@ export function DataPanel({ path, data, stat, gzip }: DataPanelProps): JSX.Eleme
   const visibleData = useMemo(() => (isTruncated ? truncateData(data) : data), [data]);
   const formats = useMemo(() => detectFormats(visibleData), [visibleData]);
   const format = formats.find((candidate) => candidate === selectedFormat.value) ?? formats[0];
-  const formattedData = useFormattedData(visibleData, format);
+  const [formattedData, isFormatting] = useFormattedData(visibleData, format);
   if (isEditing) return <DataEditor path={path} draft={draft} data={data} stat={stat} />;
   const { isReadOnly } = environment.value;
   const readOnlyReason = isTruncated ? truncatedNote : isReadOnly ? null : getReadOnlyReason(data, format);
@@ -235,6 +235,7 @@ export function DataPanel({ path, data, stat, gzip }: DataPanelProps): JSX.Eleme
         <span class="data-size faint">
           {formatBytes(data.length)}
           {gzip === "unpacked" && ` (${formatBytes(stat.dataLength)} as gzip)`}
+          {isFormatting && " · Updating…"}
         </span>
         {formats.length > 1 && (
           <div class="choice" role="radiogroup" aria-label="Format">
@@ -293,7 +294,10 @@ interface DeferredResult extends FormattedData {
  * Returns the formatted data. Large data is formatted asynchronously, so this briefly returns the previous
  * result or null.
  */
-function useFormattedData(data: Uint8Array, format: DataFormat): FormattedData | null {
+function useFormattedData(
+  data: Uint8Array,
+  format: DataFormat,
+): [result: FormattedData | null, isFormatting: boolean] {
   const isDeferred = format !== "image" && data.length > maxSyncFormatBytes;
   const deferredResult = useSignal<DeferredResult | null>(null);
   const immediateResult = useMemo(
@@ -318,7 +322,7 @@ function useFormattedData(data: Uint8Array, format: DataFormat): FormattedData |
     let timer = setTimeout(runSlice);
     return () => clearTimeout(timer);
   }, [isDeferred, format, isCurrent, lastResult]);
-  return isDeferred ? lastResult : immediateResult;
+  return isDeferred ? [lastResult, !isCurrent] : [immediateResult, false];
 }
 
 /**
