@@ -135,16 +135,27 @@ const scenarios: readonly Scenario[] = [
       const waitForState = (state: string): Promise<void> =>
         page.locator(".data-parts > :first-child", { hasText: `"state": "${state}"` }).waitFor();
       await waitForState("first");
+      // The controls must not move during an update, even if the header has no spare room.
+      await page.setViewportSize({ width: 414, height: 900 });
+      await page.evaluate(`{
+        const header = document.querySelector(".data-box > header");
+        window.positions = new Set();
+        new MutationObserver(() => {
+          const { offsetLeft, offsetTop } = header.querySelector("button");
+          positions.add(offsetLeft + "," + offsetTop);
+        }).observe(header, { childList: true, subtree: true });
+      }`);
       const writer = new AbortController();
       const write = async (): Promise<void> => {
         while (!writer.signal.aborted) await zk.set("/changing", createValue("changing"));
       };
-      const updatingLabel = page.locator(".data-size", { hasText: "Updating…" });
+      const updatingLabel = page.locator(".data-box > header").getByText("Updating…");
       const updates = Promise.all([waitForState("changing"), updatingLabel.waitFor()]);
       await Promise.all([write(), updates.finally(() => writer.abort())]);
       await zk.set("/changing", createValue("last"));
       await waitForState("last");
       await updatingLabel.waitFor({ state: "detached" });
+      equal(await page.evaluate("positions.size"), 1);
     },
   },
 ];

@@ -235,8 +235,8 @@ export function DataPanel({ path, data, stat, gzip }: DataPanelProps): JSX.Eleme
         <span class="data-size faint">
           {formatBytes(data.length)}
           {gzip === "unpacked" && ` (${formatBytes(stat.dataLength)} as gzip)`}
-          {isFormatting && " · Updating…"}
         </span>
+        {isFormatting && <span class="badge data-progress">Updating…</span>}
         {formats.length > 1 && (
           <div class="choice" role="radiogroup" aria-label="Format">
             {formats.map((candidate) => (
