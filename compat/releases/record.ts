@@ -26,7 +26,7 @@ await buildPrograms(projectDir);
 mkdirSync(join(outputDir, "helpers"), { recursive: true });
 for (const path of ["python/zabra_server.py", "java/ZabraServer.java", "go/zabraserver.go"])
   copyFileSync(join(checkoutDir, "integrations", path), join(outputDir, "helpers", basename(path)));
-for (const name of ["servers", "reference", "responseFields"]) {
+for (const name of ["servers", "containers", "reference", "responseFields"]) {
   process.stdout.write(`recording ${name}\n`);
   execFileSync(process.execPath, [...getProgramArguments(`recorders/${name}`), outputDir], {
     cwd: projectDir,

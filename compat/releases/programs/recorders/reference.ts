@@ -70,6 +70,18 @@ for (const [heading, text] of Object.entries(cli).filter(([item]) => item.starts
   ]);
 }
 
+// Only variables whose value becomes the value of one setting.
+const imageVariables = Object.fromEntries(
+  splitSections(readPage("cli"), "###").flatMap(([heading, text]) => {
+    const image = /^Variables of (\w+)'s image$/.exec(heading)?.[1];
+    if (image === undefined) return [];
+    const pairs = parseRows(text.split("\n## ")[0]).flatMap(([name, , , description]) =>
+      captureAll(description, /^Sets `([^`=]+)`/g).map((setting) => [name, setting]),
+    );
+    return [[image, Object.fromEntries(pairs)]];
+  }),
+);
+
 const commands = groupNames(
   splitSections(readPage("http-api"), "###").flatMap(([heading, text]) => {
     const [method, name] = heading.split(" /commands/");
@@ -148,5 +160,6 @@ const recording: Reference = {
   exports: entryPoints,
   chart,
   alerts,
+  imageVariables,
 };
 writeFile(`${process.argv[3]}/reference.json`, `${JSON.stringify(recording, null, 1)}\n`);

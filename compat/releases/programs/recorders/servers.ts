@@ -1,21 +1,13 @@
 /*
  * Records servers.tgz and servers.json: the directories of a standalone server, an ensemble, an observer
- * and a container, with backups of two histories and an export.
+ * and a container, with backups of two histories and an export. `stopped` has the ensemble's directories
+ * after a graceful shutdown. All other servers were killed.
  */
-import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
-import { assertMatches, requireValue, waitUntil } from "../support/checks.ts";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { requireValue, waitUntil } from "../support/checks.ts";
 import { startContainer } from "../support/containers.ts";
 import { reserveStoredPorts, type ServerPorts } from "../support/ports.ts";
-import {
-  checkoutDir,
-  run,
-  runSuccessfully,
-  serve,
-  stopAll,
-  workDir,
-  writeFile,
-} from "../support/processes.ts";
+import { runSuccessfully, serve, stopAll, workDir, writeFile } from "../support/processes.ts";
 import {
   connectAsSuperuser,
   findMember,
@@ -25,10 +17,11 @@ import {
   serveMonitored,
   type Member,
 } from "../support/servers.ts";
+import { createArchive } from "../support/storedData.ts";
 import { CreateMode, WireClient, type Session, type Tree } from "../support/wireClient.ts";
 
 const outputDir = process.argv[3];
-const ports = await reserveStoredPorts("release5");
+const ports = await reserveStoredPorts("release6");
 
 function formatCommonSettings(serverPorts: ServerPorts): string {
   return `dataDir=./data
@@ -90,11 +83,22 @@ function connectToFollower(servers: Member[]): Promise<WireClient> {
   return connectAsSuperuser(findMember(servers, "follower").port);
 }
 
+async function getZxid(port: number): Promise<string> {
+  return requireValue(/^Zxid: (.*)$/m.exec(await sendFourLetter(port, "srvr")))[1];
+}
+
 const earlier = await serveEnsemble(workDir, ports);
 const first = await connectToFollower(earlier);
 await populate(first, "/app");
+const stopped = { tree: await first.tree() };
 await first.close();
+// A member that lags behind would record an earlier zxid, and the next leader would replace its history.
+await waitUntil("all members to reach the same zxid", async () => {
+  const zxids = await Promise.all(earlier.map(({ port }) => getZxid(port)));
+  return zxids.every((item) => item === zxids[0]);
+});
 await stopAll(earlier);
+for (const sid of [1, 2, 3]) cpSync(`${workDir}/${sid}`, `${workDir}/stopped/${sid}`, { recursive: true });
 await runSuccessfully("backup", "backups", "--from", "2/data", "--logs", "2/logs");
 
 const servers = await serveEnsemble(workDir, ports);
@@ -117,11 +121,7 @@ await (await serve(args, { cwd: workDir, readyPattern: /^/ })).stop();
 writeFileSync(`${workDir}/observed/observe.log`, "");
 await client.set("/app", "third");
 const ensemble = await captureState(client);
-const zxid = requireValue(
-  /^Zxid: (.*)$/m.exec(
-    await sendFourLetter(requireValue(servers.find(({ role }) => role === "leader")).port, "srvr"),
-  ),
-)[1];
+const zxid = await getZxid(findMember(servers, "leader").port);
 await waitUntil("committedZxid", () =>
   [1, 2, 3].every(
     (sid) => readFileSync(`${workDir}/${sid}/data/version-2/committedZxid`, "utf8").trim() === zxid,
@@ -146,16 +146,8 @@ const volume = { variables, tree: await containerClient.tree() };
 await containerClient.close();
 await container.stop("SIGKILL");
 
-const entries = ["standalone", "1", "2", "3", "observed", "backups", "export.jsonl", "volumes"];
-const search = await run(["-rlF", "-e", workDir, "-e", checkoutDir, ...entries], { command: ["grep"] });
-assertMatches(search.lines, [], "files that contain local paths");
-execFileSync("tar", [
-  "-C",
-  workDir,
-  "--owner=0",
-  "--group=0",
-  "-czf",
-  `${outputDir}/servers.tgz`,
-  ...entries,
-]);
-writeFile(`${outputDir}/servers.json`, `${JSON.stringify({ standalone, ensemble, volume }, null, 1)}\n`);
+await createArchive(
+  `${outputDir}/servers`,
+  ["standalone", "1", "2", "3", "stopped", "observed", "backups", "export.jsonl", "volumes"],
+  { standalone, ensemble, stopped, volume },
+);

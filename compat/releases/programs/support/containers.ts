@@ -1,5 +1,5 @@
 /* Simulates containers: runs the image's entry point with directories instead of volumes. */
-import { mkdtempSync } from "node:fs";
+import { mkdirSync, mkdtempSync } from "node:fs";
 import { dirname } from "node:path";
 import {
   checkoutDir,
@@ -41,4 +41,43 @@ export function startContainer(
   variables: Environment,
 ): Promise<ServerProcess> {
   return serve(containerArguments, { ...prepareContainer(volumesDir, id, variables), readyPattern: /^/ });
+}
+
+/** The directories of Confluent's image below /var/lib/zookeeper. */
+export type ConfluentVolume = "data" | "log";
+
+/**
+ * Returns a command prefix that replaces /var/lib in a private mount namespace, and mounts subdirectories of
+ * `directory` at Confluent's paths. The entry point would otherwise find the data of a ZooKeeper on the host.
+ */
+export function formatMountCommand(directory: string, volumes: readonly ConfluentVolume[]): string[] {
+  const mounts = volumes.map(
+    (name) => `mkdir -p /var/lib/zookeeper/${name}; mount --bind "$0/${name}" /var/lib/zookeeper/${name}`,
+  );
+  const script = ["mount -t tmpfs tmpfs /var/lib", ...mounts, 'exec "$@"'].join("; ");
+  return ["unshare", "--map-root-user", "--mount", "sh", "-ec", script, directory];
+}
+
+/**
+ * Returns the options for a container with Confluent's variables, whose files are in `<volumesDir>/<id>`.
+ * Without `volumes`, the container stores its data in the official image's directories.
+ */
+export function prepareConfluentContainer(
+  volumesDir: string,
+  id: number,
+  variables: Environment,
+  volumes: readonly ConfluentVolume[] = [],
+): CommandOptions {
+  const directory = `${volumesDir}/${id}`;
+  for (const name of volumes) mkdirSync(`${directory}/${name}`, { recursive: true });
+  const { command = [], env = {} } = prepareContainer(
+    volumes.length > 0 ? `${workDir}/unused` : volumesDir,
+    id,
+    {
+      ZOO_MY_ID: undefined,
+      ZOOKEEPER_CLIENT_PORT_ADDRESS: "127.0.0.1",
+      ...variables,
+    },
+  );
+  return { command: [...formatMountCommand(directory, volumes), ...command], env };
 }

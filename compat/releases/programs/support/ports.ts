@@ -46,7 +46,13 @@ export async function findFreePortLayout(): Promise<PortLayout> {
 }
 
 /** Member addresses are part of snapshots, transaction logs and digests, so stored data pins its ports. */
-const storedBasePorts = { release1: 27590, release2: 28400, release4: 27630, release5: 27700 };
+const storedBasePorts = {
+  release1: 27590,
+  release2: 28400,
+  release4: 27630,
+  release5: 27700,
+  release6: 27800,
+};
 
 /**
  * Waits for exclusive use of the ports in a release's data. The lock is a listener on the base port, so it

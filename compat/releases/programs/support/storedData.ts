@@ -1,13 +1,21 @@
-/* Reads the files in data/, and compares servers with the recorded state. */
+/* Writes and reads the files in data/, and compares servers with the recorded state. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync } from "node:fs";
 import { assertMatches, type Json } from "./checks.ts";
-import { workDir } from "./processes.ts";
+import { checkoutDir, run, workDir, writeFile } from "./processes.ts";
 import { connectAsSuperuser, superCredentials } from "./servers.ts";
 import { WireClient, type Session, type Tree } from "./wireClient.ts";
 
 export function readStoredText(path: string): string {
   return readFileSync(`data/${path}`, "utf8");
+}
+
+/** Writes entries of the working directory to `<path>.tgz`, and the state that clients saw to `<path>.json`. */
+export async function createArchive(path: string, entries: readonly string[], state: object): Promise<void> {
+  const search = await run(["-rlF", "-e", workDir, "-e", checkoutDir, ...entries], { command: ["grep"] });
+  assertMatches(search.lines, [], "files that contain local paths");
+  execFileSync("tar", ["-C", workDir, "--owner=0", "--group=0", "-czf", `${path}.tgz`, ...entries]);
+  writeFile(`${path}.json`, `${JSON.stringify(state, null, 1)}\n`);
 }
 
 /** Extracts `<name>.tgz` and returns the target directory. */
@@ -69,6 +77,8 @@ export interface Reference {
   exports: Record<string, { values: string; types: string; members: NameGroups }>;
   chart: NameGroups;
   alerts: NameGroups;
+  /** The setting behind each variable of another image, by image. Release 5 has none. */
+  imageVariables?: Record<string, Record<string, string>>;
 }
 
 /** The names that release 5 documented in docs/reference. */
