@@ -1,22 +1,20 @@
 /* The commands and options that `--help` lists. */
-import {
-  assertMatches,
-  release1,
-  release2,
-  release3,
-  release4,
-  release5,
-  type Release,
-} from "../support/checks.ts";
-import { run } from "../support/processes.ts";
-import { reference, splitNames, type NameGroups } from "../support/storedData.ts";
+import { assertMatches, release1, release2, release3, release4, type Release } from "../support/checks.ts";
+import { run, type CommandResult } from "../support/processes.ts";
+import { documentedReleases, splitNames, type NameGroups } from "../support/storedData.ts";
 
 const tlsAndAuth = "--tls --ca --cert --key --auth --auth-file --client-configuration";
 const connection = `--server --timeout --read-only ${tlsAndAuth}`;
 const kerberos = "--kerberos --principal --keytab --server-principal";
 
+const helpByCommand: Record<string, Promise<CommandResult>> = {};
+
+function getHelp(command: string): Promise<CommandResult> {
+  return (helpByCommand[command] ??= run([...splitNames(command).slice(1), "--help"]));
+}
+
 async function assertHelp(command: string, names: string): Promise<void> {
-  const { code, stdout } = await run([...splitNames(command).slice(1), "--help"]);
+  const { code, stdout } = await getHelp(command);
   assertMatches(
     { code, missing: splitNames(names).filter((name) => !stdout.includes(name)) },
     { code: 0, missing: [] },
@@ -71,11 +69,12 @@ await checkHelp(release4, {
     `--admin-servers ${tlsAndAuth}`,
 });
 
-for (const [command, flags] of Object.entries(reference.options))
-  await release5.check(`${command} --help lists every documented option`, async () => {
-    const { code, stdout } = await run([...splitNames(command).slice(1), "--help"]);
-    assertMatches(
-      [code, splitNames(flags).filter((flag) => !stdout.split(/[^\w-]+/).includes(flag))],
-      [0, []],
-    );
-  });
+for (const { release, reference } of documentedReleases)
+  for (const [command, flags] of Object.entries(reference.options))
+    await release.check(`${command} --help lists every documented option`, async () => {
+      const { code, stdout } = await getHelp(command);
+      assertMatches(
+        [code, splitNames(flags).filter((flag) => !stdout.split(/[^\w-]+/).includes(flag))],
+        [0, []],
+      );
+    });

@@ -1,9 +1,18 @@
 /* Every setting that a release accepted is still accepted. No server starts, so no port here is opened. */
 import { mkdirSync, writeFileSync } from "node:fs";
-import { assertMatches, release1, release2, release3, release5, requireValue } from "../support/checks.ts";
+import {
+  assertMatches,
+  release1,
+  release2,
+  release3,
+  release5,
+  release6,
+  requireValue,
+  type Release,
+} from "../support/checks.ts";
 import { run, workDir, writeFile } from "../support/processes.ts";
 import { getEffectiveConfig, writeConfigFile } from "../support/servers.ts";
-import { flattenGroups, readStoredText, reference, splitNames } from "../support/storedData.ts";
+import { flattenGroups, readReference, readStoredText, splitNames } from "../support/storedData.ts";
 
 const release1Settings = readStoredText("release1/all-settings.cfg");
 for (const path of ["data/version-2", "logs/version-2"]) mkdirSync(`${workDir}/${path}`, { recursive: true });
@@ -142,41 +151,53 @@ zabra.consoles=http://127.0.0.1:28451
 zabra.linearizableReads=true
 ${storeSettings.join("\n")}`;
 const allSettings = [...requireValue(release1Settings.match(/^[^#\n].*/gm)), ...laterSettings.split(/\s/)];
-const values: Record<string, string> = Object.fromEntries(
-  allSettings.map((line) => requireValue(/^([^=]+)=(.*)$/.exec(line)).slice(1)),
-);
 // These settings cannot be combined with server.N and group.N.
 const exclusiveSettings = { dynamicConfigFile: "members", oraclePath: "oracle" };
-const settings = flattenGroups(reference.settings)
-  .filter(([name]) => !(name in exclusiveSettings))
-  .map(([name, prefix]) => [name.replace("user.X", "user.ann").replace(/\.[NX]$/, ".1"), prefix] as const);
-
 writeFile(`${workDir}/data/myid`, "3\n");
-const spellings: Record<string, (name: string, prefix?: string) => string> = {
-  "in zoo.cfg": (name) => name,
-  "by its alias": (name) => reference.aliases[name] ?? name,
-  "as a -D option": (name, prefix) => (prefix?.startsWith("-D") ? `${prefix}${name}` : name),
-};
 
-for (const [description, spell] of Object.entries(spellings))
-  await release5.check(`accepts every documented setting ${description}`, async () => {
-    const assignments = Object.entries(values).map(
-      ([name, value]) => `${spell(name, new Map(settings).get(name))}=${value}`,
-    );
-    writeFile(`${workDir}/zoo.cfg`, assignments.filter((line) => !line.startsWith("-D")).join("\n"));
-    const { code, stdout, stderr } = await run([
-      "--print-config",
-      "zoo.cfg",
-      ...assignments.filter((line) => line.startsWith("-D")),
-    ]);
-    const isAccepted = (name: string) =>
-      [values[name], "******"].some((value) => `\n${stdout}`.includes(`\n${name}=${value}  #`));
-    assertMatches(code, 0, stderr.slice(-400));
-    assertMatches(
-      settings.map(([name]) => name).filter((name) => !isAccepted(name)),
-      [],
-    );
-  });
+/** @param lines A `name=value` line for every setting that the release documented. */
+async function checkDocumentedSettings(release: Release, lines: readonly string[]): Promise<void> {
+  const reference = readReference(release);
+  const values: Record<string, string> = Object.fromEntries(
+    lines.map((line) => requireValue(/^([^=]+)=(.*)$/.exec(line)).slice(1)),
+  );
+  const settings = flattenGroups(reference.settings)
+    .filter(([name]) => !(name in exclusiveSettings))
+    .map(([name, prefix]) => [name.replace("user.X", "user.ann").replace(/\.[NX]$/, ".1"), prefix] as const);
+
+  const spellings: Record<string, (name: string, prefix?: string) => string> = {
+    "in zoo.cfg": (name) => name,
+    "by its alias": (name) => reference.aliases[name] ?? name,
+    "as a -D option": (name, prefix) => (prefix?.startsWith("-D") ? `${prefix}${name}` : name),
+  };
+
+  for (const [description, spell] of Object.entries(spellings))
+    await release.check(`accepts every documented setting ${description}`, async () => {
+      const assignments = Object.entries(values).map(
+        ([name, value]) => `${spell(name, new Map(settings).get(name))}=${value}`,
+      );
+      writeFile(`${workDir}/zoo.cfg`, assignments.filter((line) => !line.startsWith("-D")).join("\n"));
+      const { code, stdout, stderr } = await run([
+        "--print-config",
+        "zoo.cfg",
+        ...assignments.filter((line) => line.startsWith("-D")),
+      ]);
+      const isAccepted = (name: string) =>
+        [values[name], "******"].some((value) => `\n${stdout}`.includes(`\n${name}=${value}  #`));
+      assertMatches(code, 0, stderr.slice(-400));
+      assertMatches(
+        settings.map(([name]) => name).filter((name) => !isAccepted(name)),
+        [],
+      );
+    });
+}
+
+await checkDocumentedSettings(release5, allSettings);
+await checkDocumentedSettings(release6, [
+  ...allSettings,
+  "zabra.keepConnections=false",
+  "zabra.leaderTimeoutMs=2500",
+]);
 
 await release5.check("accepts dynamicConfigFile and oraclePath", async () => {
   const assignments = Object.entries(exclusiveSettings).map((pair) => pair.join("="));

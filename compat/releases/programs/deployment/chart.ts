@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { parse, parseAllDocuments } from "yaml";
 import { assertMatches, hasTool, release4, release5, requireValue, type Json } from "../support/checks.ts";
 import { checkoutDir, run, workDir, writeFile } from "../support/processes.ts";
-import { flattenGroups, reference } from "../support/storedData.ts";
+import { documentedReleases, flattenGroups } from "../support/storedData.ts";
 
 const chart = `${checkoutDir}/deploy/chart`;
 const defaults = parse(readFileSync(`${chart}/values.yaml`, "utf8"));
@@ -99,17 +99,18 @@ await release4.check("keeps the default volumes, replica count and cluster domai
   });
 });
 
-await release5.check("accepts the documented type or choices of every value", () => {
-  const isAccepted = (rule: Json, type: string) =>
-    rule &&
-    (type.includes("|")
-      ? type.split("|").every((item) => rule.enum?.includes(item) ?? true)
-      : [rule.type ?? type].flat().includes(type));
-  assertMatches(
-    flattenGroups(reference.chart).filter(([name, type]) => !isAccepted(findSchema(name), type)),
-    [],
-  );
-});
+for (const { release, reference } of documentedReleases)
+  await release.check("accepts the documented type or choices of every value", () => {
+    const isAccepted = (rule: Json, type: string) =>
+      rule &&
+      (type.includes("|")
+        ? type.split("|").every((item) => rule.enum?.includes(item) ?? true)
+        : [rule.type ?? type].flat().includes(type));
+    assertMatches(
+      flattenGroups(reference.chart).filter(([name, type]) => !isAccepted(findSchema(name), type)),
+      [],
+    );
+  });
 
 /** Renders the chart with the named examples and any extra values. */
 async function render(names: string[], extraValues = {}): Promise<string> {

@@ -6,8 +6,8 @@ import * as zabra from "zabra";
 import * as client from "zabra/client";
 import * as protocol from "zabra/protocol";
 import * as testing from "zabra/testing";
-import { assertMatches, release2, release3, release4, release5, requireValue } from "../support/checks.ts";
-import { flattenGroups, reference, splitNames } from "../support/storedData.ts";
+import { assertMatches, release2, release3, release4, requireValue } from "../support/checks.ts";
+import { documentedReleases, flattenGroups, splitNames } from "../support/storedData.ts";
 
 /** Release 4: `zabra/client` exports the client types of `zabra`. */
 export type ClientTypes = [
@@ -154,38 +154,42 @@ function resolveTypes(entry: string): string {
   );
 }
 
-const program = ts.createProgram(Object.keys(reference.exports).map(resolveTypes), options);
+const entries = documentedReleases.flatMap(({ reference }) => Object.keys(reference.exports));
+const program = ts.createProgram(entries.map(resolveTypes), options);
 const checker = program.getTypeChecker();
 
-for (const [entry, documented] of Object.entries(reference.exports))
-  await release5.check(`${entry} has every documented export and member`, async () => {
-    const module = await import(entry);
-    assertMatches(
-      splitNames(documented.values).filter((name) => !(name in module)),
-      [],
-      "values",
-    );
-    const symbols = new Map(
-      checker
-        .getExportsOfModule(
-          requireValue(checker.getSymbolAtLocation(requireValue(program.getSourceFile(resolveTypes(entry))))),
-        )
-        .map((item) => [item.name, item]),
-    );
-    assertMatches(
-      splitNames(`${documented.values} ${documented.types}`).filter((name) => !symbols.has(name)),
-      [],
-      "types",
-    );
-    const hasMember = (symbol: ts.Symbol, member: string) =>
-      [checker.getDeclaredTypeOfSymbol(symbol), checker.getTypeOfSymbol(symbol)].some((type) =>
-        type.getProperty(member),
+for (const { release, reference } of documentedReleases)
+  for (const [entry, documented] of Object.entries(reference.exports))
+    await release.check(`${entry} has every documented export and member`, async () => {
+      const module = await import(entry);
+      assertMatches(
+        splitNames(documented.values).filter((name) => !(name in module)),
+        [],
+        "values",
       );
-    assertMatches(
-      flattenGroups(documented.members).filter(
-        ([member, name]) => !hasMember(requireValue(symbols.get(name)), member),
-      ),
-      [],
-      "members",
-    );
-  });
+      const symbols = new Map(
+        checker
+          .getExportsOfModule(
+            requireValue(
+              checker.getSymbolAtLocation(requireValue(program.getSourceFile(resolveTypes(entry)))),
+            ),
+          )
+          .map((item) => [item.name, item]),
+      );
+      assertMatches(
+        splitNames(`${documented.values} ${documented.types}`).filter((name) => !symbols.has(name)),
+        [],
+        "types",
+      );
+      const hasMember = (symbol: ts.Symbol, member: string) =>
+        [checker.getDeclaredTypeOfSymbol(symbol), checker.getTypeOfSymbol(symbol)].some((type) =>
+          type.getProperty(member),
+        );
+      assertMatches(
+        flattenGroups(documented.members).filter(
+          ([member, name]) => !hasMember(requireValue(symbols.get(name)), member),
+        ),
+        [],
+        "members",
+      );
+    });

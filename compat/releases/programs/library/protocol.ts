@@ -1,6 +1,6 @@
 /* `zabra/protocol`: the encoding of every record, and the constants, functions and classes. */
 import * as protocol from "zabra/protocol";
-import { assertMatches, release1, release2, release5 } from "../support/checks.ts";
+import { assertMatches, release1, release2, release5, release6 } from "../support/checks.ts";
 
 /** Serializes bytes as hex and bigints as `1n`, so that views and copies compare equal. */
 function serialize(value: unknown): string {
@@ -934,3 +934,48 @@ await release5.check("exports the zxid and codec functions under their new names
     [true, true],
   );
 });
+
+await release6.check("FrameSplitter.unshift inserts frames before the buffered bytes", () => {
+  const frames: string[] = [];
+  const splitter = new protocol.FrameSplitter(1_000_000, {
+    onFrame(chunk, start, end) {
+      frames.push(toHex(chunk.subarray(start, end)));
+      return true;
+    },
+    onBadLength: () => undefined,
+  });
+  splitter.push(fromHex("00000002aa"));
+  splitter.unshift([fromHex("01"), fromHex("0203")]);
+  splitter.push(fromHex("bb"));
+  assertMatches([frames, splitter.isStopped], [[], true]);
+  splitter.resume();
+  assertMatches(frames, ["01", "0203", "aabb"]);
+  assertMatches(
+    ["000f0000aa", "00000001aa"].map((hex) => splitter.isLargeFramePart(fromHex(hex), 5)),
+    [true, false],
+  );
+});
+
+await release6.check("JuteWriter returns copied and referenced values in order", () => {
+  const writer = new protocol.JuteWriter();
+  const large = new Uint8Array(100_000).fill(0xab);
+  writer.shareFromBytes = large.length;
+  writer.writeOrShare(fromHex("0102"));
+  writer.writeOrShare(large);
+  writer.shareRange(fromHex("03"));
+  const expected = `0102${toHex(large)}03`;
+  // writeOrShare may copy, but shareRange never does.
+  assertMatches(
+    [writer.sharedBytes > 0, writer.length + writer.sharedBytes, writer.totalBytes],
+    [true, 100_003, 100_003],
+  );
+  assertMatches(
+    [writer.viewParts(), writer.takeParts()].map((parts) => parts.map(toHex).join("") === expected),
+    [true, true],
+  );
+  assertMatches(writer.totalBytes, 0);
+});
+
+await release6.check("defines the quorum packet types MOVE and ECHO", () =>
+  assertMatches([protocol.PacketType.MOVE, protocol.PacketType.ECHO], [101, 102]),
+);

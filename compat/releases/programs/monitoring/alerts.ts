@@ -2,17 +2,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import {
-  assertMatches,
-  release2,
-  release3,
-  release4,
-  release5,
-  type Json,
-  type Release,
-} from "../support/checks.ts";
+import { assertMatches, release2, release3, release4, type Json, type Release } from "../support/checks.ts";
 import { checkoutDir } from "../support/processes.ts";
-import { flattenGroups, reference } from "../support/storedData.ts";
+import { documentedReleases, flattenGroups } from "../support/storedData.ts";
 
 async function checkAlerts(
   release: Release,
@@ -49,15 +41,16 @@ await checkAlerts(release3, "docs/monitoring/alerts.yml", {
 
 await checkAlerts(release4, "deploy/monitoring/alerts.yml", { ZooKeeperRepaired: "ticket" });
 
-await release5.check("every alert keeps its name and severity", () => {
-  const rules: Json[] = parse(
-    readFileSync(`${checkoutDir}/deploy/monitoring/alerts.yml`, "utf8"),
-  ).groups.flatMap((group: Json) => group.rules);
-  assertMatches(
-    flattenGroups(reference.alerts).filter(
-      ([name, severity]) =>
-        !rules.some(({ alert, labels }) => alert === name && labels.severity === severity),
-    ),
-    [],
-  );
-});
+for (const { release, reference } of documentedReleases)
+  await release.check("every alert keeps its name and severity", () => {
+    const rules: Json[] = parse(
+      readFileSync(`${checkoutDir}/deploy/monitoring/alerts.yml`, "utf8"),
+    ).groups.flatMap((group: Json) => group.rules);
+    assertMatches(
+      flattenGroups(reference.alerts).filter(
+        ([name, severity]) =>
+          !rules.some(({ alert, labels }) => alert === name && labels.severity === severity),
+      ),
+      [],
+    );
+  });

@@ -2,7 +2,15 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import zookeeper from "node-zookeeper-client";
-import { assertMatches, release1, release2, release3, type Json, type Release } from "../support/checks.ts";
+import {
+  assertMatches,
+  release1,
+  release2,
+  release3,
+  release6,
+  type Json,
+  type Release,
+} from "../support/checks.ts";
 import { checkoutDir, run, serve, workDir, zabraPath } from "../support/processes.ts";
 import { sendFourLetter } from "../support/servers.ts";
 import { splitNames } from "../support/storedData.ts";
@@ -36,6 +44,10 @@ await checkScripts(
 );
 await checkScripts(release2, "binary compat:package compat:binary compat:managers bench:tenfold");
 await checkScripts(release3, "bench:clients bench:testing compat:deploy compat:manual");
+await checkScripts(
+  release6,
+  "compat:availability compat:silent-leader compat:failover compat:releases bench:heavy bench:failover",
+);
 
 for (const path of [
   "compat/launch/zabra",

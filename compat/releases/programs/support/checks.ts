@@ -54,6 +54,7 @@ export const release2 = new Release("release2");
 export const release3 = new Release("release3");
 export const release4 = new Release("release4");
 export const release5 = new Release("release5");
+export const release6 = new Release("release6");
 
 /**
  * Asserts that `actual` has every property and value of `expected`. Objects may have gained properties, so
@@ -106,7 +107,8 @@ export function waitUntil<T>(description: string, probe: Probe<T>, timeoutMs = 3
   });
 }
 
-function reportUnlessAvailable(isAvailable: boolean, requirement: string): boolean {
+/** Returns `isAvailable`, and prints a `skipped:` line if it is false. */
+export function reportUnlessAvailable(isAvailable: boolean, requirement: string): boolean {
   if (!isAvailable) process.stdout.write(`skipped: checks in ${process.argv[2]} need ${requirement}\n`);
   return isAvailable;
 }

@@ -1,7 +1,7 @@
 /* Writes and reads the files in data/, and compares servers with the recorded state. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync } from "node:fs";
-import { assertMatches, type Json } from "./checks.ts";
+import { assertMatches, release5, release6, type Json, type Release } from "./checks.ts";
 import { checkoutDir, run, workDir, writeFile } from "./processes.ts";
 import { connectAsSuperuser, superCredentials } from "./servers.ts";
 import { WireClient, type Session, type Tree } from "./wireClient.ts";
@@ -10,7 +10,7 @@ export function readStoredText(path: string): string {
   return readFileSync(`data/${path}`, "utf8");
 }
 
-/** Writes entries of the working directory to `<path>.tgz`, and the state that clients saw to `<path>.json`. */
+/** Writes entries of the working directory to `<path>.tgz`, and what clients saw to `<path>.json`. */
 export async function createArchive(path: string, entries: readonly string[], state: object): Promise<void> {
   const search = await run(["-rlF", "-e", workDir, "-e", checkoutDir, ...entries], { command: ["grep"] });
   assertMatches(search.lines, [], "files that contain local paths");
@@ -81,8 +81,15 @@ export interface Reference {
   imageVariables?: Record<string, Record<string, string>>;
 }
 
-/** The names that release 5 documented in docs/reference. */
-export const reference: Reference = JSON.parse(readStoredText("release5/reference.json"));
+/** Returns the names that a release documented in docs/reference. */
+export function readReference({ name }: Release): Reference {
+  return JSON.parse(readStoredText(`${name}/reference.json`));
+}
+
+export const documentedReleases = [release5, release6].map((release) => ({
+  release,
+  reference: readReference(release),
+}));
 
 export function splitNames(list: string): string[] {
   return list.split(" ").filter(Boolean);

@@ -1,6 +1,6 @@
 /* The Python, Java and Go test helpers that users copied from earlier releases. */
 import { cpSync } from "node:fs";
-import { assertMatches, hasTool, release3, release4, release5 } from "../support/checks.ts";
+import { assertMatches, hasTool, release3, release4, release5, release6 } from "../support/checks.ts";
 import {
   run,
   workDir,
@@ -30,11 +30,12 @@ async function assertOutput(
   assertMatches([code, stdout.includes(text)], [0, true], `${stdout}${stderr}`);
 }
 
-// The helpers of release 5 are tested with the suites of release 4.
+// The helpers of releases 5 and 6 are tested with the suites of release 4.
 for (const [release, suiteRelease] of [
   [release3, release3],
   [release4, release4],
   [release5, release4],
+  [release6, release4],
 ]) {
   const projectDir = `${workDir}/${release.name}`;
   function copy(name: string, target: string): void {
@@ -81,3 +82,17 @@ for (const [release, suiteRelease] of [
       });
     });
 }
+
+if (hasPython)
+  await release6.check("the Python helper passes `config` to the server", async () => {
+    const script = `import socket
+from zabra_server import ZabraServer
+with ZabraServer(config={"maxClientCnxns": 7, "zabra.keepConnections": True, "4lw.commands.whitelist": "conf"}) as server:
+    host, port = server.connect_string.split(":")
+    connection = socket.create_connection((host, int(port)))
+    connection.sendall(b"conf")
+    print(connection.makefile().read())`;
+    await assertOutput("maxClientCnxns=7\n", "python3", ["-c", script], {
+      cwd: `${workDir}/release6/python`,
+    });
+  });
