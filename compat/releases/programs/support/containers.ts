@@ -1,8 +1,11 @@
 /* Simulates containers: runs the image's entry point with directories instead of volumes. */
-import { mkdirSync, mkdtempSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync } from "node:fs";
 import { dirname } from "node:path";
+import { assertMatches, reportUnlessAvailable, requireValue } from "./checks.ts";
 import {
   checkoutDir,
+  run,
   serve,
   workDir,
   zabraPath,
@@ -50,12 +53,26 @@ export type ConfluentVolume = "data" | "log";
  * Returns a command prefix that replaces /var/lib in a private mount namespace, and mounts subdirectories of
  * `directory` at Confluent's paths. The entry point would otherwise find the data of a ZooKeeper on the host.
  */
-export function formatMountCommand(directory: string, volumes: readonly ConfluentVolume[]): string[] {
+function formatMountCommand(directory: string, volumes: readonly ConfluentVolume[]): string[] {
   const mounts = volumes.map(
     (name) => `mkdir -p /var/lib/zookeeper/${name}; mount --bind "$0/${name}" /var/lib/zookeeper/${name}`,
   );
   const script = ["mount -t tmpfs tmpfs /var/lib", ...mounts, 'exec "$@"'].join("; ");
   return ["unshare", "--map-root-user", "--mount", "sh", "-ec", script, directory];
+}
+
+/**
+ * Returns whether the entry point can run with Confluent's or Bitnami's variables without seeing data of the
+ * host, and prints a `skipped:` line if it cannot.
+ */
+export function canIsolateImagePaths(): boolean {
+  // The mount would also hide a checkout or a working directory below /var/lib.
+  const probe = ["ls", "-d", process.execPath, zabraPath, workDir];
+  const [command, ...args] = [...formatMountCommand(workDir, []), ...probe];
+  return reportUnlessAvailable(
+    !existsSync("/bitnami") && spawnSync(command, args).status === 0,
+    "mount namespaces, and a host without /bitnami",
+  );
 }
 
 /**
@@ -80,4 +97,15 @@ export function prepareConfluentContainer(
     },
   );
   return { command: [...formatMountCommand(directory, volumes), ...command], env };
+}
+
+/** Runs the entry point, and returns the settings in the container's zoo.cfg. */
+export async function readGeneratedConfig(container: CommandOptions): Promise<Record<string, string>> {
+  const { code, lines, stderr } = await run(["cat", `${container.env?.ZOO_CONF_DIR}/zoo.cfg`], container);
+  assertMatches(code, 0, stderr);
+  return Object.fromEntries(
+    lines
+      .filter((line) => !line.startsWith("#"))
+      .map((line) => requireValue(/^([^=]+)=(.*)$/.exec(line)).slice(1)),
+  );
 }

@@ -128,6 +128,15 @@ export async function stopAll(servers: readonly ServerProcess[], signal?: NodeJS
   await Promise.all(servers.map((server) => server.stop(signal)));
 }
 
+/** Returns the result of `task`, and kills the servers when it ends, even if it fails. */
+export async function killAfter<T>(servers: readonly ServerProcess[], task: Promise<T>): Promise<T> {
+  try {
+    return await task;
+  } finally {
+    await stopAll(servers, "SIGKILL");
+  }
+}
+
 export function waitForLogEntry({ log }: ServerProcess, text: string): Promise<Json> {
   return waitUntil(`a log line with "${text}"`, () => log.find(({ msg }) => msg?.includes(text)));
 }
