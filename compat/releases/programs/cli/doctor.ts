@@ -1,9 +1,9 @@
 /* `zabra doctor`: targets, exit codes, JSON findings and repairs. */
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import type { Server } from "node:net";
-import { assertMatches, release3, type Json } from "../support/checks.ts";
+import { assertMatches, release3, release6, type Json } from "../support/checks.ts";
 import { findFreePortLayout, occupyPort } from "../support/ports.ts";
-import { run, serve, workDir, writeFile, type Arguments } from "../support/processes.ts";
+import { killAfter, run, serve, workDir, writeFile, type Arguments } from "../support/processes.ts";
 import { WireClient } from "../support/wireClient.ts";
 
 const ports = await findFreePortLayout();
@@ -136,5 +136,18 @@ await release3.check("exits with code 2 for a usage error", async () => {
       (await run(["doctor", "standalone/data", "--unknown"])).code,
     ],
     [2, 2, 2],
+  );
+});
+
+await release6.check("reports the deleted log of a running server", async () => {
+  writeConfig("deleted");
+  const running = await serve(["zoo.cfg"], { cwd: `${workDir}/deleted` });
+  await (await WireClient.connect(running.port)).create("/a", "");
+  rmSync(getLogPath("deleted"));
+  const report = await killAfter([running], runDoctor("deleted", "zoo.cfg"));
+  assertMatches(
+    [report.code, report.findings.some(({ kind }: Json) => kind === "missing-log")],
+    [1, true],
+    report.stderr,
   );
 });

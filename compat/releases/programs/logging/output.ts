@@ -1,8 +1,9 @@
 /* Log formats and destinations, including the file appenders in logback.xml. */
 import { existsSync, readFileSync, renameSync } from "node:fs";
-import { assertMatches, release3, waitUntil } from "../support/checks.ts";
+import { assertMatches, release3, release6, waitUntil } from "../support/checks.ts";
 import { run, serve, workDir, writeFile } from "../support/processes.ts";
 import { writeServerConfig } from "../support/servers.ts";
+import { WireClient } from "../support/wireClient.ts";
 
 function writeConfig(name: string, text: string): void {
   writeServerConfig(name, `admin.enableServer=false\n${text}`);
@@ -74,5 +75,28 @@ await release3.check("writes to the file appender in logback.xml", async () => {
     env: { ZOO_LOG_DIR: `${workDir}/logback/logs` },
   });
   await waitUntil("the line in the file", () => apachePattern.test(readText("logback/logs/zookeeper.log")));
+  await server.stop();
+});
+
+await release6.check("writes to both the console and the file appender in logback.xml", async () => {
+  writeConfig("both", "");
+  const encoder =
+    "<encoder><pattern>%d{ISO8601} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n</pattern></encoder>";
+  writeFile(
+    `${workDir}/both/logback.xml`,
+    `<configuration>
+  <appender name="CONSOLE" class="ch.qos.logback.core.ConsoleAppender">${encoder}</appender>
+  <appender name="FILE" class="ch.qos.logback.core.FileAppender"><File>zookeeper.log</File>${encoder}</appender>
+  <root level="INFO"><appender-ref ref="CONSOLE" /><appender-ref ref="FILE" /></root>
+</configuration>
+`,
+  );
+  const server = await serve(["zoo.cfg"], { cwd: `${workDir}/both`, readyPattern });
+  const port = Number(/clients on .*?:(\d+)/.exec(server.ready.msg ?? server.ready.text)?.[1]);
+  // Without the console appender, only the startup messages would reach standard output.
+  await WireClient.connect(port, { lastZxidSeen: 0x7_0000_0000 }).catch(() => undefined);
+  const message = "client has seen a later zxid than this server";
+  await waitUntil("the line in the file", () => readText("both/zookeeper.log").includes(message));
+  await waitUntil("the line on standard output", () => JSON.stringify(server.log).includes(message));
   await server.stop();
 });

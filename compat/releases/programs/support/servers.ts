@@ -60,6 +60,14 @@ export async function sendHttp(
   };
 }
 
+/** Returns the value of a series, given with its labels. Throws if the server does not export the series. */
+export async function readMetric(port: number, series: string): Promise<number> {
+  const lines = (await sendHttp(port, "/metrics")).text.split("\n");
+  const line = lines.find((item) => item.startsWith(`${series} `));
+  if (line === undefined) throw new Error(`/metrics lacks ${series}`);
+  return Number(line.slice(series.length));
+}
+
 export function sendFourLetter(port: number, command: string): Promise<string> {
   return new Promise((resolve, reject) => {
     let reply = "";
