@@ -18,6 +18,7 @@ import { DataTree } from "../src/core/tree/dataTree.ts";
 import { encodeConnectRequest } from "../test/harness/coreFrames.ts";
 import { createServerOptions } from "../test/harness/coreHarness.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { coreWorkloads } from "./coreWorkloads.ts";
 import { median, printTable } from "./table.ts";
 
 reportConditionsOnExit();
@@ -32,17 +33,6 @@ const requestsPerConnection = 16;
 const lengthPrefixBytes = 4;
 /** Parent znode for the workload. The name gives request paths a realistic length. */
 const rootPath = "/bench-of-the-core";
-const benchmarkCases: readonly (readonly [work: Workload, bytes: number])[] = [
-  ["get", 100],
-  ["exists", 100],
-  ["children", 100],
-  ["set", 100],
-  ["set", 1024],
-  ["create", 100],
-  ["create", 1024],
-  ["mix", 100],
-  ["multi", 100],
-];
 
 /** A fake file system whose operations complete immediately. */
 const instantFileSystem: FileSystem = {
@@ -160,8 +150,7 @@ async function measureRequestCpuNs(workload: Workload, dataBytes: number): Promi
 }
 
 const table: (string | number)[][] = [["core only, ns/request", "median", "min"]];
-for (const [workload, bytes] of benchmarkCases) {
-  const name = `${workload}-${bytes}B`;
+for (const [name, [workload, bytes]] of Object.entries(coreWorkloads)) {
   if (positionals.length > 0 && !positionals.includes(name)) continue;
   const samplesNs: number[] = [];
   for (let repetition = 0; repetition < Number(values.times); repetition++)

@@ -4,19 +4,31 @@
 // access. Requires valgrind and takes several minutes per workload.
 //
 //   npx tsx bench/instructions.ts [--top 50] [set-100B ...]
-import { spawn } from "node:child_process";
+//   npx tsx bench/instructions.ts --baseline COMMIT [set-100B ...]
+//
+// With --baseline, also measures that commit, and fails for each workload that needs over 3% more
+// instructions than it did there. The default is then every workload.
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { repoRoot } from "../compat/harness/paths.ts";
 import { bundleToFile } from "../scripts/bundleModules.mjs";
+import { printTotals, report } from "../test/harness/results.ts";
+import { coreWorkloads } from "./coreWorkloads.ts";
 import { printTable } from "./table.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { top: { type: "string", default: "50" } },
+  options: { top: { type: "string", default: "50" }, baseline: { type: "string" } },
 });
+const workloadNames = Object.keys(coreWorkloads);
+for (const name of positionals)
+  if (!workloadNames.includes(name))
+    throw new Error(`unknown workload ${name}; use ${workloadNames.join(", ")}`);
+const maxIncreasePercent = 3;
 /**
  * Iteration counts for the short and long runs. Subtracting one run from the other removes startup and JIT
  * compilation costs.
@@ -116,24 +128,68 @@ async function profileWorkload(
   return counts;
 }
 
+/** Returns the instructions per request of each function, in descending order. */
+async function measureCosts(program: string, workload: string): Promise<(readonly [string, number])[]> {
+  const shortRunCounts = await profileWorkload(program, dir, workload, iterationCounts[0]);
+  const longRunCounts = await profileWorkload(program, dir, workload, iterationCounts[1]);
+  const names = new Set([...shortRunCounts.keys(), ...longRunCounts.keys()]);
+  const getCost = (name: string): number =>
+    ((longRunCounts.get(name) ?? 0) - (shortRunCounts.get(name) ?? 0)) / requestCount;
+  return Array.from(names, (name) => [name, getCost(name)] as const).toSorted(([, a], [, b]) => b - a);
+}
+
+function sumCosts(costs: readonly (readonly [string, number])[]): number {
+  return Math.round(costs.reduce((sum, [, cost]) => sum + cost, 0));
+}
+
+async function printProfiles(program: string, workloads: readonly string[]): Promise<void> {
+  for (const workload of workloads) {
+    const costs = await measureCosts(program, workload);
+    const topCosts = costs
+      .slice(0, Number(values.top))
+      .map(([name, cost]) => [name.slice(0, 100), Math.round(cost)]);
+    printTable([[workload, "instructions/request"], ["total", sumCosts(costs)], ...topCosts]);
+  }
+}
+
+/** Bundles the commit's own bench/core.ts, which matches the interfaces of its core. */
+async function bundleCommit(commit: string): Promise<string> {
+  const [archive, sourceDir, program] = ["base.tar", "base", "base.mjs"].map((name) => join(dir, name));
+  execFileSync("git", ["archive", "--output", archive, commit], { cwd: repoRoot });
+  mkdirSync(sourceDir);
+  execFileSync("tar", ["-xf", archive, "-C", sourceDir]);
+  symlinkSync(join(repoRoot, "node_modules"), join(sourceDir, "node_modules"));
+  await bundleToFile(join(sourceDir, "bench", "core.ts"), program);
+  return program;
+}
+
+async function compareWithCommit(
+  program: string,
+  commit: string,
+  workloads: readonly string[],
+): Promise<void> {
+  const baselineProgram = await bundleCommit(commit);
+  for (const workload of workloads) {
+    const baselineTotal = sumCosts(await measureCosts(baselineProgram, workload));
+    const total = sumCosts(await measureCosts(program, workload));
+    const increasePercent = (total / baselineTotal - 1) * 100;
+    report(
+      baselineTotal > 0 && total > 0 && increasePercent <= maxIncreasePercent,
+      `${workload}: ${total} instructions per request, and ${baselineTotal} at ${commit} ` +
+        `(${increasePercent < 0 ? "" : "+"}${increasePercent.toFixed(1)}%, limit +${maxIncreasePercent}%)`,
+    );
+  }
+  process.exitCode = printTotals();
+}
+
 const dir = mkdtempSync(join(tmpdir(), "zabra-instructions-"));
 try {
   const program = join(dir, "core.mjs");
-  const entry = join(import.meta.dirname, "core.ts");
-  await bundleToFile(entry, program);
-  for (const workload of positionals.length === 0 ? ["set-100B"] : positionals) {
-    const shortRunCounts = await profileWorkload(program, dir, workload, iterationCounts[0]);
-    const longRunCounts = await profileWorkload(program, dir, workload, iterationCounts[1]);
-    const costs = [...longRunCounts]
-      .map(
-        ([name, count]) =>
-          [name, Math.round((count - (shortRunCounts.get(name) ?? 0)) / requestCount)] as const,
-      )
-      .toSorted(([, a], [, b]) => b - a);
-    const total = costs.reduce((sum, [, cost]) => sum + cost, 0);
-    const topCosts = costs.slice(0, Number(values.top)).map(([name, cost]) => [name.slice(0, 100), cost]);
-    printTable([[workload, "instructions/request"], ["total", total], ...topCosts]);
-  }
+  await bundleToFile(join(repoRoot, "bench", "core.ts"), program);
+  if (values.baseline === undefined)
+    await printProfiles(program, positionals.length === 0 ? ["set-100B"] : positionals);
+  else
+    await compareWithCommit(program, values.baseline, positionals.length === 0 ? workloadNames : positionals);
 } finally {
   rmSync(dir, { recursive: true, force: true });
 }
