@@ -13,20 +13,8 @@ import { fail, printTotals, recordResult } from "../../../test/harness/results.t
 import { startStandalone } from "../../harness/server.ts";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const pythonEnv = getPythonEnv();
-
-/**
- * Returns the path of a Python environment with the packages from compat/clients/python. If the environment cannot be
- * created, skips the comparison and exits.
- */
-function getPythonEnv(): string {
-  const result = spawnSync(resolvePath("../../clients/python/environment"), { encoding: "utf8" });
-  if (result.status === 0) return result.stdout.trim();
-  process.stdout.write(
-    `skipped: cannot create the Python environment of compat/clients/python: ${result.stderr ?? ""}\n`,
-  );
-  process.exit(0);
-}
+/** A Python environment with the packages from compat/clients/python. */
+const pythonEnv = execFileSync(resolvePath("../../clients/python/environment"), { encoding: "utf8" }).trim();
 
 interface MetricFamily {
   readonly name: string;

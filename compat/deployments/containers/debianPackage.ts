@@ -32,7 +32,7 @@ let machine = await Machine.create(await getSystemdRoot(), join(tempDir, "clean"
 await machine.boot().catch(async (error: unknown) => {
   await machine.halt();
   await run(["rm", "-r", tempDir]);
-  skipIfNeeded(String(error).replaceAll("\n", " "));
+  throw error;
 });
 const debFile = process.argv[2] ?? (await buildReleasePackage());
 

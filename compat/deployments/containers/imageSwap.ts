@@ -29,8 +29,8 @@ function installCompose(): void {
   const args = ["create", "-y", "-q", "-p", composeDir, "-c", "conda-forge", "docker-compose=5.5.1"];
   const { status, stderr, error } = spawnSync("micromamba", args, { encoding: "utf8" });
   if (status === 0) return writeFileSync(composeMarker, "");
-  const reason = error?.message ?? stderr.trim().split("\n").at(-1);
-  process.stdout.write(`skipped the Compose cases: cannot install docker-compose: ${reason}\n`);
+  if (error === undefined) throw new Error(`cannot install docker-compose: ${stderr}`);
+  process.stdout.write("skipped the Compose cases: micromamba is not installed\n");
 }
 
 // The script runs a second time in podman's namespace, which has no network.

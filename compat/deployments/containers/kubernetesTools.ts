@@ -10,7 +10,7 @@ export const clusterPackages = ["kubernetes-server=1.34.3", "etcd=3.4.16", "cni-
 
 /**
  * Installs the conda packages on first use, adds their binaries to the PATH, and returns the installation
- * directory. Skips the check if the installation fails.
+ * directory. Skips the check if micromamba is missing.
  */
 export function installCondaPackages(packages: readonly string[]): string {
   const dir = join(getCacheDir(), packages.join("+").replaceAll("=", "-"));
@@ -20,7 +20,7 @@ export function installCondaPackages(packages: readonly string[]): string {
     const { status, stderr, error } = spawnSync("micromamba", args, { encoding: "utf8" });
     if (error !== undefined) skipIfNeeded(`micromamba is required to install ${packages.join(", ")}`);
     if (status !== 0)
-      skipIfNeeded(
+      throw new Error(
         `micromamba failed to install ${packages.join(", ")}: ${stderr.trim().split("\n").at(-1)}`,
       );
     writeFileSync(markerFile, "");

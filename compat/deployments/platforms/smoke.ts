@@ -6,7 +6,6 @@ import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fetchNode, hostPlatform } from "../../../scripts/nodeBinary.mjs";
-import { getErrorMessage } from "../../../src/util/errorInspection.ts";
 import { repoRoot } from "../../harness/paths.ts";
 import { getCacheDir, skipIfNeeded } from "../containers/commands.ts";
 
@@ -26,15 +25,8 @@ function requireCommand(command: string, packages: string): void {
   );
 }
 
-function requireNode(platform: string, majorVersion: string): string {
-  try {
-    return fetchNode(platform, majorVersion, getCacheDir()).path;
-  } catch (error) {
-    skipIfNeeded(
-      `cannot fetch Node ${majorVersion} for ${platform}: ${getErrorMessage(error).split("\n")[0]}`,
-    );
-    throw error;
-  }
+function fetchNodePath(platform: string, majorVersion: string): string {
+  return fetchNode(platform, majorVersion, getCacheDir()).path;
 }
 
 /**
@@ -44,7 +36,7 @@ function requireNode(platform: string, majorVersion: string): string {
 function runUnderWine(): number | null {
   requireCommand("wine", "wine and wine64");
   // Wine 8 cannot run Node 24.
-  const nodePath = requireNode("win32-x64", "22");
+  const nodePath = fetchNodePath("win32-x64", "22");
   const directory = mkdtempSync(join(tmpdir(), "zabra-wine-"));
   const logFile = join(directory, "output");
   const outputFd = openSync(logFile, "w");
@@ -81,7 +73,7 @@ function runOnArm64(): number | null {
       : "arm64 libraries not found; install libstdc++6-arm64-cross and libatomic1-arm64-cross",
   );
   const command = ["qemu-aarch64", "-L", arm64Root];
-  if (executableArgs.length === 0) command.push(requireNode("linux-arm64", "24"));
+  if (executableArgs.length === 0) command.push(fetchNodePath("linux-arm64", "24"));
   return spawnSync(
     process.execPath,
     ["--import", "tsx", scenarioScript, ...executableArgs, "--", ...command],

@@ -63,7 +63,6 @@ function getSkipReason(): string | null {
 async function runCheck({ name, requiredCommand, run }: Check): Promise<void> {
   if (requiredCommand !== undefined && !isInstalled(requiredCommand))
     return print(`skip ${name}: ${requiredCommand} is not installed`);
-  if (name in skipReasonsByCheck) return print(`skip ${name}: ${skipReasonsByCheck[name]}`);
   const startMs = Date.now();
   let hasPassed = false;
   await check(name, async () => {
@@ -91,7 +90,7 @@ if (skipReason !== null) {
   printSkipped(skipReason);
   process.exit(0);
 }
-const skipReasonsByCheck = fetchVersions(selectedChecks.map(({ name }) => name));
+fetchVersions(selectedChecks.map(({ name }) => name));
 // `zabra observe` binds the default ports and queries port 8080 on the members' hosts. Use a private network
 // namespace so that it cannot interfere with unrelated processes.
 enterNamespace();
