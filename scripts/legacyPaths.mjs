@@ -31,23 +31,6 @@ export function copyToLegacyPaths(root) {
   writeFileSync(chartReadme, readFileSync(chartReadme, "utf8").replaceAll("](../../docs/", "](../../"));
 }
 
-/** The entries of each group in compat/ that earlier releases had directly in compat/. */
-const groupedChecks = {
-  clients: ["c", "curator", "go", "java", "native", "python", "run.ts", "rust"],
-  comparisons: ["admin", "audit", "diff", "fourletter", "metrics", "revocation", "shell"],
-  deployments: ["binary", "containers", "deploy", "kerberos", "manual", "package", "platforms"],
-  faults: ["data-directories", "ensemble", "locks", "matrix"],
-  tools: ["backup", "console", "doctor", "observe", "restore", "testing"],
-};
-
-/** Maps the current path of a renamed check to its earlier name, both relative to compat/. */
-const renamedChecks = {
-  "clients/zabra": "client-library",
-  "faults/ensemble/incorrectDigests.ts": "faults/ensemble/falseDigests.ts",
-  "faults/ensemble/multiAddress.ts": "faults/ensemble/manyAddresses.ts",
-  "tools/doctor/corruption.ts": "tools/doctor/table.ts",
-};
-
 /**
  * Links `path` to `target`. A failure is only a warning, because the program does not need the link. For
  * example, Git leaves a moved directory behind if it has untracked files.
@@ -63,14 +46,11 @@ function link(target, path) {
 }
 
 /**
- * Links the checks in compat/ from their legacy paths. Does nothing on Windows, which cannot run the checks'
- * launchers and requires a privilege to create links.
+ * Links the tours of the Java and Python clients from their legacy paths. Does nothing on Windows, which cannot
+ * run their launchers and requires a privilege to create links.
  */
 export function linkLegacyChecks(root) {
   const dir = join(root, "compat");
   if (!existsSync(dir) || process.platform === "win32") return;
-  for (const [path, legacyPath] of Object.entries(renamedChecks))
-    link(join(dir, path), join(dir, legacyPath));
-  for (const [group, names] of Object.entries(groupedChecks))
-    for (const name of names) link(join(dir, group, name), join(dir, name));
+  for (const name of ["java", "python"]) link(join(dir, "clients", name), join(dir, name));
 }
