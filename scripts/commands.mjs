@@ -59,9 +59,10 @@ export function canRun(...args) {
  * Runs a script's main function, and reports a `UserError` or an invalid option without a stack trace.
  *
  * @param {() => void | Promise<void>} main
+ * @param {number} [errorExitCode]
  * @returns {Promise<void>}
  */
-export async function runMain(main) {
+export async function runMain(main, errorExitCode = 1) {
   try {
     await main();
   } catch (error) {
@@ -69,6 +70,6 @@ export async function runMain(main) {
       error instanceof TypeError && "code" in error && String(error.code).startsWith("ERR_PARSE_ARGS_");
     if (!(error instanceof UserError) && !isOptionError) throw error;
     process.stderr.write(`${error.message}\n`);
-    process.exitCode = 1;
+    process.exitCode = errorExitCode;
   }
 }

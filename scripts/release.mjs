@@ -3,7 +3,7 @@
 //   npm run release [-- package file deb image chart platform-packages portable-packages] [--platform NAME]
 //
 // Nothing is published. If an artifact fails to build, the script reports the error, builds the remaining
-// artifacts, and exits with code 1.
+// artifacts, and exits with code 1. It also prints which checks have passed on this commit.
 import {
   copyFileSync,
   existsSync,
@@ -17,6 +17,8 @@ import {
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { SavedResults } from "./checks/results.mjs";
+import { listChecks } from "./checks/table.mjs";
 import { canRun, getNpmCommand, runCommand, runMain, UserError } from "./commands.mjs";
 import { architectures, buildDebianPackage, findMaintainer } from "./debianPackage.mjs";
 import {
@@ -202,6 +204,7 @@ async function main() {
   writeFileSync(join(releaseDir, "NOTES.md"), notes);
   writeSbom(join(releaseDir, "sbom.cdx.json"), buildSbom(manifest, files));
   writeChecksums(releaseDir, [...files.map(({ name }) => name), "NOTES.md", "sbom.cdx.json"]);
+  process.stdout.write(new SavedResults(root).formatStatus(listChecks()).text);
   if (buildVersion !== version)
     process.stdout.write(
       `These artifacts report the version ${buildVersion}, because they were not built from the unmodified tag v${version}.\n`,

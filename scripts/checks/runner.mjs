@@ -1,0 +1,208 @@
+// @ts-check
+// Runs a selection of checks phase by phase, saves each result, and prints the totals.
+import { spawnSync } from "node:child_process";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { formatBuildVersion, readRevision } from "../buildVersion.mjs";
+import { UserError } from "../commands.mjs";
+import { readInputs, SavedResults, saveResult } from "./results.mjs";
+import { findMissingFile, runCheck } from "./runCheck.mjs";
+import { findMissingTool, installTools } from "./tools.mjs";
+
+/**
+ * @typedef {import("./table.mjs").Check} Check
+ * @typedef {import("./results.mjs").Outcome} Outcome
+ */
+
+/** @type {(text: string) => void} */
+const print = (text) => void process.stdout.write(`${text}\n`);
+
+/** @type {(file: string, lineCount: number) => string} */
+const readTail = (file, lineCount) =>
+  existsSync(file) ? readFileSync(file, "utf8").trimEnd().split("\n").slice(-lineCount).join("\n") : "";
+
+/** @param {string} file */
+const readJson = (file) => (existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : undefined);
+
+/**
+ * Makes the dependencies and the built program match the checkout, because a result describes the commit.
+ *
+ * @param {string} root
+ * @returns {void}
+ */
+function build(root) {
+  /** @type {[string, { version?: string, optional?: boolean }][]} */
+  const lockedPackages = Object.entries(readJson("package-lock.json")?.packages ?? {});
+  const installedPackages = readJson("node_modules/.package-lock.json")?.packages ?? {};
+  const isInstalled = lockedPackages.every(
+    ([path, { version, optional }]) =>
+      path === "" || optional || installedPackages[path]?.version === version,
+  );
+  const builtVersion = readJson("dist/bin/zabra.cdx.json")?.metadata.component.version;
+  const { version } = readJson("package.json");
+  let args = [process.execPath, "scripts/buildIfNeeded.mjs"];
+  if (!isInstalled) args = ["npm", "ci"];
+  else if (existsSync(".git") && builtVersion !== formatBuildVersion(version, readRevision(root)))
+    args = [process.execPath, "scripts/bundle.mjs"];
+  if (spawnSync(args[0], args.slice(1), { stdio: "inherit" }).status !== 0)
+    throw new UserError("the build failed, so no check ran");
+}
+
+export class Runner {
+  #root;
+  #savedResults;
+  #interruption = new AbortController();
+  #scratchDir = "";
+  /** @type {Map<Check, Outcome>} */
+  #outcomes = new Map();
+  /** @type {string[]} */
+  #skips = [];
+  #startedCount = 0;
+  #pendingCount = 0;
+
+  /** @param {string} root */
+  constructor(root) {
+    this.#root = root;
+    this.#savedResults = new SavedResults(root);
+  }
+
+  /**
+   * Returns the exit code.
+   *
+   * @param {readonly Check[]} checks
+   * @param {boolean} isResumed Whether to take over the passes that are saved for this commit.
+   * @returns {Promise<number>}
+   */
+  async run(checks, isResumed) {
+    const pendingChecks = checks.filter((check) => !(isResumed && this.#takeSavedPass(check)));
+    this.#pendingCount = pendingChecks.length;
+    const unsavedReason = pendingChecks
+      .map((check) => this.#savedResults.getInputs(check))
+      .find((inputs) => typeof inputs === "string");
+    if (unsavedReason !== undefined) print(`warning: results will not be saved, because ${unsavedReason}`);
+    if (pendingChecks.length > 0 && pendingChecks[0].name !== "install") build(this.#root);
+
+    this.#scratchDir = mkdtempSync(join(tmpdir(), "zabra-"));
+    // Some checks run commands as another user.
+    mkdirSync(join(this.#scratchDir, "tmp"));
+    chmodSync(this.#scratchDir, 0o755);
+    chmodSync(join(this.#scratchDir, "tmp"), 0o1777);
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
+      process.on(signal, () => this.#interruption.abort());
+    process.stdout.on("error", () => this.#interruption.abort());
+
+    const [first, foreground, background, last] = ["first", "foreground", "background", "last"].map((phase) =>
+      pendingChecks.filter((check) => check.phase === phase),
+    );
+    await this.#runInOrder(first, false);
+    await Promise.all([
+      this.#runInOrder(foreground, false),
+      this.#runInOrder(background, foreground.length > 0),
+    ]);
+    await this.#runInOrder(last, false);
+    return this.#finish();
+  }
+
+  /**
+   * @param {Check} check
+   * @returns {boolean}
+   */
+  #takeSavedPass(check) {
+    const pass = this.#savedResults.findPass(check);
+    if (pass === undefined) return false;
+    this.#record(check, pass, `saved result of ${pass.commit.slice(0, 8)}`);
+    return true;
+  }
+
+  /**
+   * @param {readonly Check[]} checks
+   * @param {boolean} hasLowPriority
+   * @returns {Promise<void>}
+   */
+  async #runInOrder(checks, hasLowPriority) {
+    const { signal } = this.#interruption;
+    const env = {
+      ...process.env,
+      TMPDIR: join(this.#scratchDir, "tmp"),
+      CI: "true",
+      NPM_CONFIG_UPDATE_NOTIFIER: "false",
+      NPM_CONFIG_FUND: "false",
+      NPM_CONFIG_AUDIT: "false",
+    };
+    for (const check of checks) {
+      if (signal.aborted) return;
+      installTools(check.needs);
+      // Handles a signal that has interrupted the installation.
+      await setImmediate();
+      if (signal.aborted) return;
+      this.#startedCount++;
+      // A missing file fails even on a machine that could not run the check.
+      const missingTool =
+        findMissingFile(check.command) === undefined ? findMissingTool(check.needs) : undefined;
+      if (missingTool !== undefined) {
+        print(`-- ${check.name}: skipped: needs ${missingTool}`);
+        this.#skips.push(`${check.name}: needs ${missingTool}`);
+        continue;
+      }
+      const logFile = join(this.#scratchDir, `${check.name.replace("/", "-")}.log`);
+      print(`== ${check.name} (${this.#startedCount} of ${this.#pendingCount}) writes to ${logFile}`);
+      const outcome = await runCheck(check, { logFile, env, hasLowPriority, signal });
+      if (signal.aborted) return;
+      if (outcome.failed > 0) print(readTail(logFile, 200));
+      this.#save(check, outcome);
+      this.#record(check, outcome, `${outcome.seconds} s`);
+    }
+  }
+
+  /**
+   * @param {Check} check
+   * @param {Outcome} outcome
+   * @returns {void}
+   */
+  #save(check, outcome) {
+    const inputs = this.#savedResults.getInputs(check);
+    if (typeof inputs === "string") return;
+    try {
+      const currentInputs = readInputs(this.#root, check.readsDocs);
+      if (typeof currentInputs === "string") throw new Error(currentInputs);
+      if (currentInputs.hash !== inputs.hash) throw new Error("the checkout has changed during the run");
+      saveResult(check, inputs, outcome);
+    } catch (error) {
+      print(`warning: the result of ${check.name} is not saved: ${/** @type {Error} */ (error).message}`);
+    }
+  }
+
+  /**
+   * @param {Check} check
+   * @param {Outcome} outcome
+   * @param {string} note
+   * @returns {void}
+   */
+  #record(check, outcome, note) {
+    this.#outcomes.set(check, outcome);
+    this.#skips.push(...outcome.skippedParts.map((part) => `${check.name}: ${part}`));
+    print(`-- ${check.name}: ${outcome.passed} passed, ${outcome.failed} failed (${note})`);
+  }
+
+  /** @returns {number} */
+  #finish() {
+    let [passed, failed] = [0, 0];
+    for (const [{ name }, outcome] of this.#outcomes) {
+      passed += outcome.passed;
+      failed += outcome.failed;
+      if (outcome.failed > 0)
+        print(`== ${name} failed; to repeat it: .ci/run ${name}\n${readTail(outcome.logFile, 15)}`);
+    }
+    if (failed > 0) print(`logs and scratch files are kept in ${this.#scratchDir}`);
+    else spawnSync("rm", ["-rf", this.#scratchDir]);
+    if (this.#interruption.signal.aborted) {
+      print("== interrupted; to continue, repeat the command with --resume");
+      return 130;
+    }
+    if (this.#skips.length > 0) print(["== skipped", ...this.#skips].join("\n"));
+    print(`${passed} passed, ${failed} failed, ${this.#skips.length} skipped`);
+    return failed === 0 ? 0 : 1;
+  }
+}

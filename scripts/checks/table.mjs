@@ -1,0 +1,295 @@
+// @ts-check
+// The table of all checks. `.ci/run` runs the tiers 1 to 5, and `npm run nightly` runs the other groups.
+//
+//   name     "tier/name" or "group/name". The checks of a tier are selected without the prefix.
+//   minutes  The time limit. It is several times the usual duration, because machines vary widely.
+//   reads    "docs" if the check reads or packs documentation, otherwise "code". A change to documentation
+//            keeps the saved results of the "code" checks.
+//   needs    Outside tools from tools.mjs. If one is missing, the check is skipped. A tool that
+//            ends in "?" is installed if possible, but only a part of the check needs it.
+//   command  A Bash command that prints "N passed, N failed" or Mocha's summary.
+import { UserError } from "../commands.mjs";
+
+/**
+ * @typedef {"first" | "foreground" | "background" | "last"} Phase
+ *
+ * @typedef {object} Check
+ * @property {string} name
+ * @property {string} group
+ * @property {boolean} isNightly
+ * @property {Phase} phase
+ * @property {number} limitMinutes
+ * @property {boolean} readsDocs
+ * @property {string[]} needs
+ * @property {string} command
+ */
+
+/**
+ * When each group runs; the default is "foreground". The results of the background groups do not depend on
+ * timing, so they run beside the foreground groups at a lower priority. The first and the last groups run alone.
+ *
+ * @type {Record<string, Phase | undefined>}
+ */
+const phaseByGroup = {
+  1: "first",
+  2: "first",
+  5: "background",
+  fuzz: "background",
+  disk: "background",
+  simulate: "background",
+  mutants: "background",
+  difference: "background",
+  instructions: "background",
+  heavy: "last",
+  availability: "last",
+  failover: "last",
+};
+
+/** Counts a tool that prints no totals as one test. */
+const countAsOne = "&& echo 1 passed, 0 failed";
+const apache = "java mvn";
+const hosts = "namespaces ip mount";
+const matrix = `${hosts} setpriv gcc`;
+const podman = "root namespaces podman runc debootstrap iptables netavark aardvark-dns ip flock";
+const arm64 = "qemu-aarch64 arm64-libstdc++ arm64-libatomic";
+const containers = "npx tsx compat/deployments/containers";
+const ensemble = "npx tsx compat/faults/ensemble";
+
+const ciRows = `
+1/install              | 20 | code | | npm ci ${countAsOne}
+1/test                 | 14 | docs | | npm test
+2/lint                 | 20 | code | | npm run lint ${countAsOne}
+2/workflows            |  4 | code | actionlint | npx tsx compat/deployments/platforms/workflows.ts
+2/source-types         | 10 | code | | npx tsc -b ${countAsOne}
+2/test-types           | 10 | code | | npx tsc -p test --noEmit ${countAsOne}
+2/golden-wire          | 10 | code | python3 | compat/comparisons/golden.sh wire
+2/golden-quorum        |  4 | code | python3 | compat/comparisons/golden.sh quorum
+2/golden-local         |  4 | code | python3 | compat/comparisons/golden.sh local
+2/scripted-peers       |  4 | code | python3 | compat/comparisons/golden.sh peers
+2/golden-disk          | 10 | code | python3 | compat/comparisons/golden.sh disk
+2/four-letter-commands |  4 | code | | npx tsx compat/comparisons/fourletter/check.ts --launch compat/launch/zabra
+2/java-client          | 10 | code | jdk mvn | compat/launch/with compat/launch/zabra compat/clients/java/tour
+2/python-client        | 10 | code | venv | environment=$(compat/clients/python/environment) && compat/launch/with compat/launch/zabra "$environment/bin/python" compat/clients/python/tour.py
+2/earlier-releases     | 20 | docs | tar | npm run compat:releases
+
+3/suite-java           | 20 | code | jdk mvn | npm run compat -- java
+3/suite-curator        | 20 | code | jdk17 mvn | npm run compat -- curator
+3/suite-python         | 20 | code | venv | npm run compat -- python
+
+4/data-directories     | 10 | code | ${apache} | npm run loop:folders -- --seconds 60
+4/ensemble-mixed       | 10 | code | ${apache} | npm run loop:ensemble -- --rounds 8 --seed 12 --members zabra,apache,zabra --migrate
+4/reconfiguration      | 10 | code | ${apache} | npm run loop:reconfig -- --rounds 10 --seed 3 --kinds zabra,apache
+4/unsliced-timed       |  4 | code | | WHOLE=1 npm test -- test/ensemble/interruptedReconfig.test.ts test/badInput/connections.test.ts test/testing/znodes.test.ts
+4/3.10-mixed           |  4 | code | ${apache} | ${ensemble}/apache310.ts
+4/fault-matrix         |  4 | code | ${matrix} | npm run compat:matrix -- --slice
+4/availability         |  4 | code | ${matrix} jdk17 mvn venv | npm run compat:availability -- --faults pausedLeader
+4/admin-server         |  4 | code | ${apache} | npx tsx compat/comparisons/admin/compare.ts
+4/backup-restore       |  8 | docs | ${apache} | npx tsx compat/tools/restore/check.ts
+4/backup-files         |  8 | code | ${apache} | npx tsx compat/tools/backup/check.ts
+4/doctor               |  4 | code | ${apache} | npx tsx compat/tools/doctor/corruption.ts
+4/metrics              |  4 | code | ${apache} venv | npx tsx compat/comparisons/metrics/compare.ts
+4/zkcli                |  4 | code | ${apache} | npx tsx compat/comparisons/shell/compare.ts
+4/revocation           |  4 | code | ${apache} openssl | npx tsx compat/comparisons/revocation/check.ts
+4/certificates         |  6 | docs | ${apache} | npx tsx compat/comparisons/certificates.ts
+4/shell-terminal       |  4 | code | python3 | compat/launch/with compat/launch/zabra python3 compat/comparisons/shell/terminal.py
+4/audit-log            |  4 | code | ${apache} | npx tsx compat/comparisons/audit/compare.ts
+4/kerberos             |  5 | docs | krb5kdc kadmin.local kinit apt-get ${apache} python3 gcc | npx tsx compat/deployments/kerberos/check.ts
+4/kill                 |  6 | code | | npm run loop:kill -- --seconds 45
+4/helper-pytest        |  4 | code | venv | compat/tools/testing/python/run
+4/helper-go            |  4 | code | go | compat/tools/testing/go/run
+4/helper-junit         |  4 | code | jdk mvn | compat/tools/testing/java/run
+4/compare-settings     |  4 | code | ${apache} | ${ensemble}/compareSettings.ts
+4/client-curator       |  4 | code | jdk17 mvn | npx tsx compat/clients/zabra/curator.ts
+4/client-packed        |  7 | docs | tar chromium? | npx tsx compat/clients/zabra/tarball.ts
+4/console              | 14 | code | chromium | npx tsx compat/tools/console/check.ts
+4/package              |  8 | docs | | npm run compat:package
+4/single-executable    |  2 | code | | npm run compat:binary
+4/manual               |  7 | docs | python3 ${apache} ${hosts} curl openssl | npm run compat:manual
+4/manual-backup        |  4 | docs | ${hosts} curl | npx tsx compat/deployments/manual/backup.ts
+4/manual-migrating     |  8 | docs | ${apache} openssl | npx tsx compat/deployments/manual/migrating.ts
+4/deployment           |  8 | code | bwrap? | npm run compat:deploy
+4/manual-deploying     |  8 | docs | bwrap useradd setpriv | npx tsx compat/deployments/deploy/manual.ts
+4/image                | 14 | docs | ${podman} | ${containers}/image.ts
+4/helm-chart           |  3 | docs | bwrap python3 openssl micromamba | ${containers}/chart.ts
+4/pods                 |  4 | docs | bwrap ${hosts} python3 | npx tsx compat/deployments/deploy/cluster.ts --most 10000
+4/test-slow            | 25 | docs | | npm test -- --only-slow
+
+5/fuzz                 | 14 | code | | npm run fuzz -- --frames 300000
+5/fuzz-text            |  7 | code | | npm run fuzz:text -- --seed 1 --inputs 40
+5/helper-lint          | 10 | code | venv go ${apache} | compat/tools/testing/lint/run
+5/simulated-disk       | 14 | code | | SEEDS=25 npm test -- test/simulation/disk.test.ts
+5/unsliced             | 20 | code | | WHOLE=1 SEEDS=4 npm test -- test/simulation/faults.test.ts test/simulation/ensemble.test.ts test/unit/core/tree test/unit/core/storage/quarantineCorruptData.test.ts test/cli/mutedMessages.test.ts
+5/simulator            | 27 | code | | npm run simulate -- --seed 1 --count 130 --require-cases
+5/simulator-five       | 14 | code | | npm run simulate -- --count 20 --servers 5
+5/simulator-mixed      | 14 | code | git-history | npm run simulate -- --mixed --count 20
+5/differential         | 20 | code | ${apache} | npm run compat:diff -- --seed 11 --sequences 400 --minutes 30 --no-save
+`;
+
+/**
+ * @param {number} share The percentage of each loop's full duration, frame count or seed count.
+ * @param {number} diffMinutes The duration of each run of the differential fuzzer.
+ * @param {string[]} diffSeeds
+ * @returns {string}
+ */
+function formatNightlyRows(share, diffMinutes, diffSeeds) {
+  /** @type {(count: number) => number} */
+  const scale = (count) => Math.max(1, Math.floor((count * share) / 100));
+  /** @type {(values: string[], format: (value: string) => string) => string} */
+  const each = (values, format) => values.map(format).join("\n");
+  const [long, short] = [600, 300].map((seconds) => `--seconds ${scale(seconds)}`);
+  const diffLimit = Math.ceil(diffMinutes) + 30;
+  const with310 = "APACHE_VERSION=3.10.0";
+  const locks = `${hosts} jdk17 mvn venv go | npx tsx compat/faults/locks/check.ts`;
+  return `
+fuzz/frames                  | 180 | code | | npm run fuzz -- --frames ${scale(10_000_000)}
+fuzz/text                    | 300 | code | | npm run fuzz:text -- --inputs ${scale(20_000)}
+disk/simulated               | 120 | code | | SEEDS=${scale(300)} npm test -- test/simulation/disk.test.ts --timeout 1800000
+simulate/seeds               | 300 | code | | npm run simulate -- --count ${scale(2000)}
+simulate/five                | 180 | code | | npm run simulate -- --servers 5 --count ${scale(800)}
+simulate/mixed               | 120 | code | git-history | npm run simulate -- --mixed --count ${scale(600)}
+simulate/recipes             | 120 | code | | SEEDS=${scale(400)} npm test -- test/client-library/recipesUnderFaults.test.ts
+simulate/mutants             | 330 | code | | npm run simulate:mutants
+simulate/coverage            | 240 | code | | npm run simulate:coverage
+mutants/differential         | 180 | code | ${apache} | npm run compat:mutants
+${each(diffSeeds, (seed) => `difference/seed-${seed} | ${diffLimit} | code | ${apache} | npm run compat:diff -- --seed ${seed === "random" ? "$RANDOM$RANDOM" : seed} --minutes ${diffMinutes}`)}
+instructions/core            | 240 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline f51476d8
+
+matrix/default               | 120 | code | ${matrix} nft? | npm run compat:matrix
+matrix/planted               |  60 | code | ${matrix} nft? | npm run compat:matrix -- --planted
+matrix/mixed                 |  90 | code | ${matrix} nft? ${apache} | npm run compat:matrix -- --servers mixed
+matrix/five                  |  90 | code | ${matrix} nft? | npm run compat:matrix -- --servers zabra --size 5
+kubernetes/cluster           | 120 | docs | ${podman} nft containerd ctr openssl micromamba | ${containers}/kubernetes.ts
+engines/compose              |  45 | docs | ${podman} micromamba | ${containers}/compose.ts
+engines/image-swap           |  45 | docs | ${podman} | ${containers}/imageSwap.ts
+engines/compare-example      |  30 | docs | ${podman} jlink mvn | ${containers}/compareExample.ts
+engines/debian-package       |  60 | docs | root namespaces debootstrap systemd-nspawn lintian nsenter setpriv pgrep | ${containers}/debianPackage.ts
+engines/install-examples     |  45 | docs | ${podman} git dpkg-deb systemd-nspawn nsenter setpriv pgrep | ${containers}/installExamples.ts
+engines/release              |  45 | docs | ${podman} git dpkg-deb jdk mvn micromamba | ${containers}/release.ts
+engines/release-workflow     |  60 | docs | linux-x64 ${podman} git dpkg-deb jdk mvn micromamba ${arm64.replace(/\S+/g, "$&?")} | npx tsx compat/deployments/platforms/releaseWorkflow.ts
+observe/ensembles            | 180 | code | jdk jar mvn ${hosts} nft? | npx tsx compat/tools/observe/check.ts
+console/large                |  60 | code | chromium | LARGE=1 npx tsx compat/tools/console/check.ts
+${each(["20", "22", "image", "26"], (version) => `platforms/node-${version} | 60 | docs | linux | scripts/testOn.sh --node ${version} -- test`)}
+platforms/crlf               |  60 | docs | linux git | scripts/testOn.sh --crlf -- test
+platforms/loopback           |  60 | docs | ${hosts} | scripts/testOn.sh --loopback -- test
+platforms/wine               |  40 | code | linux-x64 wine wineserver? | npx tsx compat/deployments/platforms/smoke.ts wine
+platforms/arm64              |  30 | code | linux-x64 ${arm64} | npx tsx compat/deployments/platforms/smoke.ts arm64
+certificates/rotation        |  30 | code | | npx tsx compat/faults/certificates/rotation.ts
+${each(["20", "24"], (version) => `certificates/memory-node-${version} | 45 | code | | npx tsx compat/faults/certificates/memory.ts ${version}`)}
+alerts/prometheus            |  90 | code | prometheus gcc prlimit | npx tsx compat/tools/alerts/check.ts
+${each(["kafka", "solr"], (system) => `systems/${system} | 45 | code | jdk17 mvn | npx tsx compat/systems/check.ts ${system}`)}
+packages/managers            |  45 | docs | | npm run compat:managers
+packages/sizing              |  60 | docs | ${hosts} curl | npx tsx compat/deployments/manual/sizing.ts
+packages/helper-lint         |  20 | code | venv? go? mvn? | compat/tools/testing/lint/run --all
+packages/testing-guide       |  60 | docs | linux-x64 unzip? jdk mvn venv go | npm run release -- package file platform-packages portable-packages && npx tsx compat/tools/testing/guide.ts --from dist/release
+kill/loop                    |  30 | code | | npm run loop:kill -- ${long}
+folders/loop                 |  30 | code | ${apache} | npm run loop:folders -- ${long}
+older/directories            |  45 | code | ${apache} | npm run compat:older -- --rounds 10
+suites/clients               | 180 | code | ${apache} | npm run compat -- --server both --quiet
+suites/client-bugs           |  30 | code | | npx tsx compat/tools/testing/bugs.ts
+
+ensemble/loop                |  30 | code | | npm run loop:ensemble -- ${long}
+ensemble/reconfig            |  30 | code | | npm run loop:reconfig -- ${long}
+ensemble/reconfig-mixed      |  30 | code | ${apache} | npm run loop:reconfig -- ${long} --kinds apache,zabra
+ensemble/loop-migrating      |  30 | code | ${apache} | npm run loop:ensemble -- ${long} --members zabra,apache,zabra --migrate
+ensemble/loop-mixed          |  30 | code | ${apache} | npm run loop:ensemble -- ${long} --members apache,apache,zabra
+${each(["tls", "sasl"], (mechanism) => `ensemble/secured-${mechanism} | 30 | code | ${apache} | npm run compat:secured -- ${mechanism}`)}
+ensemble/partitions          |  20 | code | ${hosts} | npm run loop:partitions -- ${short} --members zabra,zabra,zabra
+ensemble/partitions-mixed    |  20 | code | ${hosts} ${apache} | npm run loop:partitions -- ${short} --members zabra,apache,zabra
+ensemble/partitions-minority |  20 | code | ${hosts} ${apache} | npm run loop:partitions -- ${short} --members apache,zabra,apache
+ensemble/locks               |  60 | code | ${locks}
+ensemble/locks-apache-leader |  45 | code | ${locks} --leader apache --scenarios follower,unheardFollower,deafFollower,observer,busy
+ensemble/locks-zabra-leader  |  45 | code | ${locks} --followers apache --scenarios follower,unheardFollower,deafFollower,deposedLeader
+ensemble/leaders             |  30 | code | ${apache} | npm run compat:leaders
+ensemble/local-sessions      |  20 | code | ${apache} | ${ensemble}/localSessions.ts
+ensemble/observer-master     |  20 | code | ${apache} | ${ensemble}/observerMaster.ts
+ensemble/oracle              |  20 | code | ${apache} | ${ensemble}/oracle.ts
+ensemble/restore             |  20 | code | | npx tsx compat/tools/restore/loop.ts ${scale(300)}
+ensemble/incorrect-digests   |  20 | code | ${apache} | ${ensemble}/incorrectDigests.ts
+ensemble/multi-address       |  20 | code | ${hosts} ${apache} | ${ensemble}/multiAddress.ts
+# The background checks compete for CPU, so the members may need more than 5 s.
+ensemble/address-changes     |  20 | code | ${hosts} | ${ensemble}/addressChanges.ts --lag 6000 --most 10000
+ensemble/scale               |  20 | code | ${hosts} | ${ensemble}/scale.ts
+ensemble/pod-scaling         |  60 | docs | root bwrap ${hosts} python3 | npx tsx compat/deployments/deploy/scaling.ts --all
+ensemble/membership-guide    |  30 | docs | ${hosts} curl | npx tsx compat/deployments/manual/membership.ts
+ensemble/stalls              |  45 | code | | npm run compat:stalls
+ensemble/rolling-upgrade     |  30 | code | git-history | ${ensemble}/rollingUpgrade.ts
+ensemble/migrate             |  30 | code | ${apache} | npm run compat:migrate
+ensemble/migrate-five        |  30 | code | ${apache} | npm run compat:migrate -- --voters 5 --observers 2 --from apache
+ensemble/migrate-reconfig    |  30 | code | ${apache} | npm run compat:migrate -- --observers 1 --reconfig
+ensemble/service-light       |  30 | code | ${apache} | npm run compat:migrate -- --service --light
+ensemble/service             |  30 | code | ${apache} | npm run compat:migrate -- --service --from apache
+
+# The 3.10.0 client is covered by "suites".
+apache310/mixed              |  10 | code | ${apache} | ${ensemble}/apache310.ts
+apache310/admin-server       |  10 | code | ${apache} | ${with310} npx tsx compat/comparisons/admin/compare.ts
+apache310/data-directories   |  20 | code | ${apache} | ${with310} npm run loop:folders -- ${short}
+apache310/loop-migrating     |  20 | code | ${apache} | ${with310} npm run loop:ensemble -- ${short} --members zabra,apache,zabra --migrate
+apache310/reconfig           |  20 | code | ${apache} | ${with310} npm run loop:reconfig -- ${short} --kinds apache,zabra
+${each(["tls", "sasl"], (mechanism) => `apache310/secured-${mechanism} | 30 | code | ${apache} | ${with310} npm run compat:secured -- ${mechanism}`)}
+apache310/migrate            |  30 | code | ${apache} | ${with310} npm run compat:migrate -- --from apache
+apache310/differential       | ${diffLimit} | code | ${apache} | ${with310} npm run compat:diff -- --minutes ${diffMinutes} --no-save
+# With the unsupported versions 3.4 and 3.5, the recipes must fail with an error.
+${each(["3.4.14", "3.5.10", "3.6.4", "3.8.4", "3.9.7", "3.10.0"], (version) => `recipes/${version} | 15 | code | ${apache} | APACHE_VERSION=${version} npx tsx compat/clients/zabra/recipes.ts`)}
+${each(["3.6.4", "3.8.4", "3.9.7", "3.10.0"], (version) => `recipes/faults-${version} | 20 | code | ${apache} | APACHE_VERSION=${version} npx tsx compat/clients/zabra/recipeFaults.ts`)}
+three/zabra                  | 150 | code | | ENSEMBLE=zabra,zabra,zabra npm run compat -- --server three --quiet
+three/mixed                  | 150 | code | ${apache} | ENSEMBLE=zabra,apache,zabra npm run compat -- --server three --quiet
+
+heavy/du                     |  60 | code | thread-cpu-time | npx tsx compat/tools/du/check.ts
+availability/comparison      | 180 | code | ${matrix} nft? jdk17 mvn venv | npm run compat:availability
+availability/silent-leader   | 180 | code | ${matrix} nft? jdk17 mvn venv | npm run compat:silent-leader -- ${long}
+failover/clients             | 120 | code | ${hosts} jdk17 mvn venv go | npm run compat:failover -- --failovers ${scale(100)}
+heavy/large-tree             | 180 | code | large-machine | npx tsx compat/faults/data-directories/largeTree.ts
+heavy/rolling-restart        |  90 | code | | ${ensemble}/rollingRestart.ts
+heavy/table-size-limit       |  60 | code | | npx tsx --max-old-space-size=4096 bench/tableSizeLimit.ts
+heavy/soak                   |  90 | code | linux | npx tsx bench/soak.ts
+`;
+}
+
+/**
+ * Parses rows in the format above. Empty lines and lines that start with "#" are ignored.
+ *
+ * @param {string} rows
+ * @returns {Check[]}
+ */
+export function parseRows(rows) {
+  const rowPattern = /^(([\w.-]+)\/([\w.-]+)) *\| *([\d.]+) *\| *(code|docs) *\|([^|]*)\| *(\S.*)$/;
+  return (rows.match(/^[^#\n].*/gm) ?? []).map((row) => {
+    const match = rowPattern.exec(row);
+    if (match === null) throw new UserError(`scripts/checks/table.mjs has an invalid row: ${row}`);
+    const [, fullName, group, shortName, minutes, reads, needs, command] = match;
+    const isNightly = !/^\d$/.test(group);
+    return {
+      name: isNightly ? fullName : shortName,
+      group,
+      isNightly,
+      phase: phaseByGroup[group] ?? "foreground",
+      limitMinutes: Number(minutes),
+      readsDocs: reads === "docs",
+      needs: needs.match(/\S+/g) ?? [],
+      command,
+    };
+  });
+}
+
+/**
+ * Returns all checks. The variables SHARE, DIFF_MINUTES and DIFF_SEEDS change the size of the nightly checks.
+ *
+ * @param {NodeJS.ProcessEnv} [env]
+ * @returns {Check[]}
+ */
+export function listChecks(env = {}) {
+  const [share, diffMinutes] = Object.entries({ SHARE: 100, DIFF_MINUTES: 60 }).map(([name, fullSize]) => {
+    const value = Number(env[name] || fullSize);
+    if (!(value > 0 && value < 10_000))
+      throw new UserError(`${name}=${env[name]} is invalid; use a positive number below 10000`);
+    return value;
+  });
+  const diffSeeds = (env["DIFF_SEEDS"] || "1 2 3 random").trim().split(/\s+/);
+  if (!diffSeeds.every((seed) => /^(?:\d+|random)$/.test(seed)))
+    throw new UserError(`DIFF_SEEDS=${env["DIFF_SEEDS"]} is invalid; separate numbers with spaces`);
+  const nightlyChecks = parseRows(formatNightlyRows(share, diffMinutes, diffSeeds)).map((check) => ({
+    ...check,
+    limitMinutes: check.limitMinutes * Math.max(1, share / 100),
+  }));
+  return [...parseRows(ciRows), ...nightlyChecks];
+}

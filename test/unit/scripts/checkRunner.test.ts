@@ -1,0 +1,214 @@
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { skipUnless } from "../../harness/platform.ts";
+import { waitFor } from "../../harness/poll.ts";
+
+const pass = "echo 2 passed, 0 failed";
+
+/** Runs the real scripts in a repository that has its own table. */
+describe(".ci/run and npm run nightly", () => {
+  let dir: string;
+  let root: string;
+  let env: NodeJS.ProcessEnv;
+
+  function commit(files: Record<string, string>): void {
+    for (const [path, text] of Object.entries(files)) writeFileSync(join(root, path), text);
+    const git = "git -c user.name=a -c user.email=a@example.com";
+    execFileSync("sh", ["-c", `git add . && ${git} commit -qm change`], { cwd: root, env });
+  }
+
+  /** `$SHARE` in a row is replaced like a scaled size. */
+  function setTable(...rows: string[]): void {
+    commit({
+      "scripts/checks/table.mjs": `import { parseRows } from "./realTable.mjs";
+        export const listChecks = (env = {}) =>
+          parseRows(${JSON.stringify(rows.join("\n"))}.replaceAll("$SHARE", env.SHARE ?? "100"));`,
+    });
+  }
+
+  function run(commandLine: string, variables = {}): { status: number | null; output: string } {
+    const script = `nightly() { node scripts/checks/main.mjs nightly "$@"; }; ${commandLine} 2>&1`;
+    const options = { cwd: root, env: { ...env, ...variables }, encoding: "utf8" } as const;
+    const { status, stdout } = spawnSync("bash", ["-c", script], options);
+    return { status, output: stdout };
+  }
+
+  /** A command that passes, and records that it ran. */
+  const trace = (name: string): string => `echo ${name} >>../trace; ${pass}`;
+
+  function takeTrace(): string {
+    const text = readFileSync(join(dir, "trace"), "utf8");
+    writeFileSync(join(dir, "trace"), "");
+    return text.trim().replaceAll("\n", " ");
+  }
+
+  before(function () {
+    skipUnless(this, "signals");
+    if (spawnSync("git", ["--version"]).status === 0) return;
+    process.stdout.write("skipped: git is not installed\n");
+    this.skip();
+  });
+
+  beforeEach(() => {
+    dir = mkdtempSync(join(tmpdir(), "zabra-checks-"));
+    root = join(dir, "checkout");
+    env = { PATH: process.env["PATH"], HOME: dir, TMPDIR: dir, GIT_CONFIG_NOSYSTEM: "1" };
+    for (const path of [".ci", "scripts/checks", "scripts/commands.mjs", "scripts/buildVersion.mjs"])
+      cpSync(path, join(root, path), { recursive: true });
+    renameSync(join(root, "scripts/checks/table.mjs"), join(root, "scripts/checks/realTable.mjs"));
+    mkdirSync(join(root, "src"));
+    writeFileSync(join(dir, "trace"), "");
+    execFileSync("git", ["init", "-q"], { cwd: root, env });
+    commit({ "package.json": '{ "scripts": { "moved": "tsx compat/moved.ts" } }', "scripts/bundle.mjs": "" });
+  });
+
+  afterEach(() => rmSync(dir, { recursive: true, force: true }));
+
+  it("selects by tier, group, name and pattern, and runs the phases in order", () => {
+    setTable(
+      `4/kill | 1 | code | | ${trace("kill")}`,
+      `1/test | 1 | code | | ${trace("test")}`,
+      `heavy/soak | 1 | code | | ${trace("soak")}`,
+      `kill/loop | 1 | code | | ${trace("loop")}`,
+    );
+    expect(run(".ci/run").output).to.match(/\n4 passed, 0 failed, 0 skipped\n$/);
+    expect(takeTrace()).to.equal("test kill");
+    for (const [commandLine, expectedTrace] of [
+      ["nightly", "loop soak"],
+      ["nightly kill", "loop"],
+      [".ci/run 'k*' 1", "test kill"],
+      [".ci/run heavy/soak", "soak"],
+      [".ci/run --all", "test kill loop soak"],
+    ])
+      expect([run(commandLine).status, takeTrace()], commandLine).to.deep.equal([0, expectedTrace]);
+  });
+
+  it("runs nothing if a name or an option is unknown", () => {
+    setTable(`kill/loop | 1 | code | | ${trace("loop")}`);
+    for (const commandLine of ["nightly kill ensembel", "nightly ''", ".ci/run kill", "nightly --resum"])
+      expect([run(commandLine).status, takeTrace()], commandLine).to.deep.equal([2, ""]);
+  });
+
+  it("passes a check only if it exits with 0 in time, and counts passes and no failure", () => {
+    const cases = {
+      plain: [pass, "2 passed, 0 failed"],
+      mocha: ["printf '1 passed, 7 failed\\n  3 passing (1 s)\\n  1 pending\\n'", "3 passed, 0 failed"],
+      "mocha-failing": ["printf '  3 passing (1 s)\\n  1 pending\\n  2 failing\\n'", "3 passed, 2 failed"],
+      silent: ["true", "0 passed, 1 failed"],
+      empty: ["echo 0 passed, 0 failed", "0 passed, 1 failed"],
+      "skips-itself": ["echo skipped: a download failed; echo 0 passed, 0 failed", "0 passed, 1 failed"],
+      "exit-code": [`${pass}; exit 3`, "2 passed, 1 failed"],
+      "exit-code-0": ["echo 2 passed, 4 failed", "2 passed, 4 failed"],
+      killed: [`${pass}; kill -KILL $$`, "2 passed, 1 failed"],
+    };
+    setTable(
+      ...Object.entries(cases).map(([name, [command]]) => `2/${name} | 1 | code | | ${command}`),
+      `2/hangs | 0.001 | code | | trap 'exit 0' TERM; sleep 600 & wait`,
+    );
+    const { status, output } = run(".ci/run");
+    for (const [name, [, totals]] of Object.entries(cases))
+      expect(output).to.include(`-- ${name}: ${totals}`);
+    expect(output).to.include("stopped at its limit of 0.001 minutes\n-- hangs: 0 passed, 1 failed");
+    expect(output).to.match(/\n14 passed, 12 failed, 0 skipped\n$/);
+    expect(status).to.equal(1);
+  });
+
+  it("skips a check for a missing outside tool, but fails it for a missing file", () => {
+    setTable(
+      `2/tool | 1 | code | git-history | ${trace("tool")}`,
+      `2/optional | 1 | code | git-history? | echo skipped: one part; ${trace("optional")}`,
+      "3/file | 1 | code | git-history | node compat/gone.mjs",
+      "3/script | 1 | code | git-history | npm run moved",
+      "3/no-script | 1 | code | git-history | npm run gone",
+    );
+    rmSync(join(root, ".git"), { recursive: true });
+    writeFileSync(join(root, "scripts/buildIfNeeded.mjs"), "");
+    const skipped = run(".ci/run 2");
+    expect(skipped.output).to.include(
+      "== skipped\ntool: needs a clone with the full Git history\noptional: one part\n",
+    );
+    expect(skipped.output).to.match(/\n2 passed, 0 failed, 2 skipped\n$/);
+    expect([skipped.status, takeTrace()]).to.deep.equal([0, "optional"]);
+    const failed = run(".ci/run 3");
+    for (const name of ["compat/gone.mjs", "compat/moved.ts", "the npm script gone"])
+      expect(failed.output).to.include(`${name} does not exist`);
+    expect(failed.output).to.match(/\n0 passed, 3 failed, 0 skipped\n$/);
+  });
+
+  it("stops its checks when it is interrupted, and resumes with those that have not passed", async () => {
+    setTable(
+      `a/passes | 1 | code | | ${trace("passes")}`,
+      `a/fails | 1 | code | | ${trace("fails")}; test -e ../pid`,
+      `a/long | 1 | code | | ${trace("long")}; test -e ../pid || { sleep 600 & echo $! >../new; mv ../new ../pid; wait; }`,
+      `a/later | 1 | code | | ${trace("later")}`,
+    );
+    const args = ["scripts/checks/main.mjs", "nightly"];
+    const runner = spawn(process.execPath, args, { cwd: root, env, stdio: "ignore" });
+    await waitFor("the long check", () => existsSync(join(dir, "pid")), {
+      timeoutMs: 15_000,
+      intervalMs: 20,
+    });
+    runner.kill("SIGINT");
+    expect(await once(runner, "exit")).to.deep.equal([130, null]);
+    const pid = readFileSync(join(dir, "pid"), "utf8").trim();
+    expect(run(`ps -o stat= -p ${pid}`).output).to.match(/^\s*(?:Z|$)/);
+    expect(takeTrace()).to.equal("passes fails long");
+    const { status, output } = run(".ci/run --status");
+    expect(output).to.match(
+      /passed\n {2}a\/passes\n== failed\n {2}a\/fails .*\n== not run\n {2}a\/long {2}a\/later\n/,
+    );
+    expect(status).to.equal(1);
+
+    expect(run("nightly --resume").output).to.match(/\n8 passed, 0 failed, 0 skipped\n$/);
+    expect(takeTrace()).to.equal("fails long later");
+    expect(run(".ci/run --status")).to.deep.include({ status: 0 });
+    expect(run(".ci/run --status").output).to.include("a/fails (earlier failures: 1)");
+    run("nightly");
+    expect(takeTrace()).to.equal("passes fails long later");
+  });
+
+  it("keeps the results of checks that read no documentation when only documentation changes", () => {
+    setTable(`2/code | 1 | code | | ${trace("code")}`, `2/docs | 1 | docs | | ${trace("docs")}`);
+    const resume = () => (run(".ci/run --resume"), takeTrace());
+    expect([resume(), resume()]).to.deep.equal(["code docs", ""]);
+    writeFileSync(join(root, "src/README.md"), "new");
+    expect([resume(), resume()]).to.deep.equal(["docs", "docs"]);
+    commit({});
+    expect([resume(), resume()]).to.deep.equal(["docs", ""]);
+    commit({ "src/main.ts": "new" });
+    expect(resume()).to.equal("code docs");
+  });
+
+  it("saves no result that does not describe a commit", () => {
+    setTable(`2/plain | 1 | code | | ${pass}`, `2/edits | 1 | code | | echo >>package.json; ${pass}`);
+    writeFileSync(join(root, "src/new.ts"), "");
+    expect(run(".ci/run plain").output).to.include("because src/new.ts is not committed");
+    rmSync(join(root, "src/new.ts"));
+    expect(run(".ci/run plain", { ZABRA_PROGRAM: "other" }).output).to.include("ZABRA_PROGRAM is set");
+    expect(run(".ci/run edits; git checkout -q package.json").output).to.include("edits is not saved");
+    expect(run(".ci/run --status").output).to.include("checks: 0 passed, 0 failed, 2 not run");
+  });
+
+  it("does not take a reduced run for a full one", () => {
+    setTable(`a/loop | 1 | code | | ${trace("$SHARE")}`);
+    const resume = (variables = {}) => (run("nightly --resume", variables), takeTrace());
+    expect([resume({ SHARE: "10" }), resume({ SHARE: "10" })]).to.deep.equal(["10", ""]);
+    expect(run("nightly --status").output).to.include("a/loop (with SHARE=10)");
+    appendFileSync(join(dir, ".cache/zabra/checks.jsonl"), '\n{"name":"an incomplete li');
+    expect([resume(), resume({ SHARE: "20" })]).to.deep.equal(["100", ""]);
+  });
+});

@@ -1,0 +1,58 @@
+import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { expect } from "chai";
+import { parse } from "yaml";
+import { findMissingFile } from "../../../scripts/checks/runCheck.mjs";
+import { listChecks } from "../../../scripts/checks/table.mjs";
+import { getTool } from "../../../scripts/checks/tools.mjs";
+
+describe("the table of checks", () => {
+  const checks = listChecks();
+  const names = checks.map(({ name }) => name);
+
+  it("names each check once", () => {
+    expect(names).to.deep.equal([...new Set(names)]);
+  });
+
+  it("names only files and npm scripts that exist", () => {
+    expect(checks.flatMap(({ command }) => findMissingFile(command) ?? [])).to.deep.equal([]);
+  });
+
+  it("names only known tools", () => {
+    for (const need of checks.flatMap(({ needs }) => needs)) expect(() => getTool(need)).to.not.throw();
+    expect(() => getTool("jaav")).to.throw('a check needs "jaav"');
+  });
+
+  it("keeps the groups of earlier releases", () => {
+    const groups =
+      "1 2 3 4 5 fuzz kill folders older disk suites simulate matrix ensemble three apache310 recipes mutants " +
+      "difference packages engines kubernetes observe console platforms certificates alerts systems " +
+      "availability failover heavy";
+    expect(checks.map(({ group }) => group)).to.include.members(groups.split(" "));
+  });
+
+  it("scales the nightly's loops, but never to nothing", () => {
+    const getCommand = (name: string, env: NodeJS.ProcessEnv) =>
+      listChecks(env).find((check) => check.name === name)?.command;
+    expect(getCommand("kill/loop", {})).to.match(/--seconds 600$/);
+    expect(getCommand("kill/loop", { SHARE: "25" })).to.match(/--seconds 150$/);
+    expect(getCommand("kill/loop", { SHARE: "0.01" })).to.match(/--seconds 1$/);
+    expect(getCommand("difference/seed-7", { DIFF_SEEDS: "7 8", DIFF_MINUTES: "5" })).to.match(
+      /7 --minutes 5$/,
+    );
+    expect(() => listChecks({ SHARE: "0" })).to.throw("SHARE=0 is invalid");
+    expect(() => listChecks({ DIFF_SEEDS: " " })).to.throw("is invalid");
+  });
+
+  it("gives the scheduled workflow every check once, in jobs that end within the job's timeout", () => {
+    const args = ["scripts/checks/main.mjs", "ci", "--all", "--jobs"];
+    const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8", env: {} });
+    const jobs = (JSON.parse(stdout) as { checks: string }[]).map((job) => job.checks.split(" "));
+    expect(jobs.flat()).to.deep.equal(names);
+    const workflow = parse(readFileSync(".github/workflows/nightly.yml", "utf8"));
+    for (const job of jobs) {
+      const limits = checks.filter(({ name }) => job.includes(name)).map(({ limitMinutes }) => limitMinutes);
+      expect(limits.reduce((sum, limit) => sum + limit)).to.be.below(workflow.jobs.checks["timeout-minutes"]);
+    }
+  });
+});
