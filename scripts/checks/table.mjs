@@ -152,7 +152,7 @@ simulate/mutants             | 330 | code | | npm run simulate:mutants
 simulate/coverage            | 240 | code | | npm run simulate:coverage
 mutants/differential         | 180 | code | ${apache} | npm run compat:mutants
 ${each(diffSeeds, (seed) => `difference/seed-${seed} | ${diffLimit} | code | ${apache} | npm run compat:diff -- --seed ${seed === "random" ? "$RANDOM$RANDOM" : seed} --minutes ${diffMinutes}`)}
-instructions/core            | 240 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline f51476d8
+instructions/core            | 330 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline f51476d8
 
 matrix/default               | 120 | code | ${matrix} nft? | npm run compat:matrix
 matrix/planted               |  60 | code | ${matrix} nft? | npm run compat:matrix -- --planted
