@@ -73,9 +73,10 @@ describe("EnsembleSimulation", function () {
   });
 
   it("is deterministic for a given seed", async () => {
+    const options = { seed: 77, seconds: 6, shouldHashOutput: true };
     const [firstRun, secondRun] = [
-      await new EnsembleSimulation({ seed: 77, seconds: 6 }).run(),
-      await new EnsembleSimulation({ seed: 77, seconds: 6 }).run(),
+      await new EnsembleSimulation(options).run(),
+      await new EnsembleSimulation(options).run(),
     ];
     expect(firstRun.trace).to.deep.equal(secondRun.trace);
     expect(firstRun.digest).to.equal(secondRun.digest);

@@ -165,6 +165,9 @@ type MetadataOperation = "find" | "list" | "stat" | "size" | "makeDirectory" | "
 export interface DiskOperation {
   readonly name: BlockingOperation | MetadataOperation;
   readonly path: string;
+  /** The offset and the data of a write. */
+  readonly position?: number;
+  readonly bytes?: Uint8Array;
 }
 
 /**
@@ -409,7 +412,7 @@ class SimulatedFile implements FileHandle {
   write(bytes: Uint8Array, position: number, done: (error: Error | null) => void): void {
     if (this.#isWriting) throw new Error(`concurrent writes to ${this.#path}`);
     this.#isWriting = true;
-    this.#runOperation({ name: "write", path: this.#path }).then(
+    this.#runOperation({ name: "write", path: this.#path, position, bytes }).then(
       () => {
         this.#isWriting = false;
         // Read `bytes` only when the write completes, to catch callers that reuse their buffer too early.

@@ -145,7 +145,8 @@ export class Cluster {
     disk.isSlow = hasSlowDisks || this.slowDiskSids.has(sid);
     // A repair moves files out of version-2, which may be a separate volume.
     disk.canRenameAcrossDirectories = !this.#options.hasSeparateVolumes;
-    disk.onOperation = ({ name }) => {
+    disk.onOperation = ({ name, path, position = 0, bytes = null }) => {
+      this.network.recordOutput?.(`disk ${sid} ${name} ${path} ${position}`, bytes);
       const latencyFactor = this.slowDiskSids.has(sid) ? 40 : 1;
       if (name === "datasync") return this.time.sleep((0.3 + random.next() * 3) * latencyFactor);
       if (name === "write") return this.time.sleep(random.next() * 0.3 * latencyFactor);

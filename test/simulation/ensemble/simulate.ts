@@ -8,6 +8,7 @@
 //   --keep-going: list every failing seed without shrinking it
 //   --require-cases: fail if too few seeds reach a rare case; meant for at least 100 fixed seeds
 //   --trace: print the trace of each run
+//   --digests: print a hash of each run's trace, votes, packets, disk operations and replies
 // A failing run is minimized and its trace is printed. As a self-test, every invocation also checks that the
 // simulator detects one injected bug (a mutant). The last line of output is "N passed, N failed".
 import { parseArgs } from "node:util";
@@ -32,6 +33,7 @@ const { values } = parseArgs({
     "keep-going": { type: "boolean", default: false },
     "require-cases": { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
+    digests: { type: "boolean", default: false },
   },
 });
 const lastRelease = values.mixed ? await loadLastRelease() : null;
@@ -59,6 +61,7 @@ for (
     seconds: Number(values.seconds ?? swarm.seconds),
     lastRelease,
     hasLyingDisks: values["lying-disks"],
+    shouldHashOutput: values.digests,
   };
   const result = await new EnsembleSimulation(options).run();
   resetMemoryPool();
@@ -69,6 +72,7 @@ for (
     process.stdout.write(
       `seed ${seed} is inconclusive, because it left the fault model: ${result.exemption}\n`,
     );
+  if (values.digests) process.stdout.write(`seed ${seed} has the digest ${result.digest}\n`);
   if (values.trace) process.stdout.write(`${describeSettings(result)}\n${result.trace.join("\n")}\n`);
   if (result.violations.length === 0) continue;
   if (!values["keep-going"]) process.stdout.write(`${formatFailureReport(await shrink(options, result))}\n`);

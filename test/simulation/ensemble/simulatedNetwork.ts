@@ -51,6 +51,8 @@ export class SimulatedNetwork {
   lossRate = 0;
   /** Whether connections break in the middle of a snapshot. */
   shouldBreakSnapshots = false;
+  /** Called with everything that a server sends or writes, if the run records its output. */
+  recordOutput: ((label: string, bytes: Uint8Array | null) => void) | null = null;
 
   constructor(time: VirtualTime, random: SeededRandom) {
     this.time = time;
@@ -207,6 +209,7 @@ export class SimulatedSocket {
 
   send(bytes: Uint8Array): void {
     if (this.isClosed) return;
+    this.#network.recordOutput?.(`packets ${this.owner.sid}>${this.peer?.owner.sid}`, bytes);
     const copy = copyToPool(bytes);
     this.unsentBytes += copy.length;
     this.peer?.scheduleDelivery(this, () => {
@@ -236,6 +239,7 @@ export class SimulatedSocket {
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
+    this.#network.recordOutput?.(`packets ${this.owner.sid}>${this.peer?.owner.sid}`, null);
     this.peer?.scheduleDelivery(this, () => {
       const remoteSocket = this.peer;
       if (remoteSocket === null || remoteSocket.isClosed) return;

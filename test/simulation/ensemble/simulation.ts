@@ -63,6 +63,8 @@ export interface SimulationOptions {
   readonly lastRelease?: Release | null;
   /** Zero-based indexes of the faults to skip. Used for shrinking. */
   readonly skippedFaults?: ReadonlySet<number>;
+  /** Whether `digest` also covers every vote, packet, disk operation and reply, with its time. */
+  readonly shouldHashOutput?: boolean;
 }
 
 /** The result of a run. `violations` is empty if all guarantees held. */
@@ -129,6 +131,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   readonly #injectedFaultCounts = new Map<string, number>();
   readonly #caseCounts = new Map<string, number>();
   readonly #traceLines: string[] = [];
+  readonly #hash = createHash("sha1");
 
   constructor(options: SimulationOptions) {
     const { seed, mutant = null, lastRelease = null, hasLyingDisks = false } = options;
@@ -143,6 +146,10 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     this.#random = new SeededRandom(seed);
     this.sids = Array.from({ length: serverCount }, (_, i) => BigInt(i + 1));
     this.network = new SimulatedNetwork(this.time, this.#forkRandom());
+    if (options.shouldHashOutput === true)
+      this.network.recordOutput = (label, bytes) => {
+        this.#hash.update(`${this.time.nowMs} ${label} ${bytes?.length}\n`).update(bytes ?? "");
+      };
     this.history = new History(
       this,
       {
@@ -245,7 +252,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
       caseCounts: this.#caseCounts,
       peakUtilization: this.boundsChecker.peakUtilization,
       faultCount: this.#faultCount,
-      digest: createHash("sha1").update(this.#traceLines.join("\n")).digest("hex"),
+      digest: this.#hash.update(this.#traceLines.join("\n")).digest("hex"),
       trace: this.#traceLines,
     };
   }
@@ -464,6 +471,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   }
 
   sendToClient(connection: ClientConnection, bytes: Uint8Array | null): void {
+    this.network.recordOutput?.(`reply ${connection.sessionId}`, bytes);
     const session = connection.transport;
     if (session instanceof ClientSession)
       this.time.scheduleSync(clientDelayMs, () => session.receive(connection, bytes));
