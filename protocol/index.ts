@@ -16,6 +16,7 @@ export { isOpCode, OpCode, opCodeName } from "./opcodes.ts";
 export * from "./records/bodiesByOpcode.ts";
 export * from "./records/client.ts";
 export * from "./records/election.ts";
+export { leaseSupport } from "./records/extensions.ts";
 export * from "./records/multiRecords.ts";
 export * from "./records/quorum.ts";
 export * from "./records/snapshot.ts";

@@ -12,6 +12,7 @@ import {
   type VectorType,
 } from "../jute/schema.ts";
 import { Id } from "./client.ts";
+import { extensionPacketTypes } from "./extensions.ts";
 
 /** Messages exchanged between a learner and the leader (spec/peer.md#packets and #quorum-sasl). */
 
@@ -36,26 +37,9 @@ export const PacketType = {
   LEADERINFO: 17,
   ACKEPOCH: 18,
   INFORMANDACTIVATE: 19,
-  /**
-   * Zabra only: renews session leases. The request and the response both carry a `TouchTable`. A learner
-   * sends LEASE only if the PINGs from its leader or observer master carry `leaseSupport`.
-   */
-  LEASE: 100,
-  /**
-   * Zabra only: announces that the session whose ID is in the zxid field is resuming. A leader sends MOVE
-   * only to learners that have reported a move count in their ACKEPOCH.
-   */
-  MOVE: 101,
-  /** Zabra only: a learner's timestamp in the zxid field, which a leader that sends MOVE returns at once. */
-  ECHO: 102,
+  ...extensionPacketTypes,
 } as const;
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];
-
-/**
- * PING payload that a leader or observer master sends to advertise LEASE support. Apache ZooKeeper sends
- * PINGs without data, and its learners ignore this byte.
- */
-export const leaseSupport = Uint8Array.of(1);
 
 const nameByPacketType = new Map<number, string>(
   Object.entries(PacketType).map(([name, type]) => [type, name]),

@@ -1,4 +1,5 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
+import { encodePingData } from "../../../protocol/records/extensions.ts";
 import {
   InformAndActivate,
   LearnerRequest,
@@ -20,7 +21,7 @@ import {
 } from "./leader/learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "./leader/learnerHandler.ts";
 import { LearnerSyncer } from "./leader/learnerSyncer.ts";
-import { decodeValidationRequest, encodePingData } from "./packetCodec.ts";
+import { decodeValidationRequest } from "./packetCodec.ts";
 import type { QuorumConfig } from "./quorum/quorumConfig.ts";
 import type { ProposedTxn, RoleListener, SyncSourceHistory } from "./roleInterfaces.ts";
 

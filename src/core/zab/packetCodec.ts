@@ -2,12 +2,8 @@ import { JuteError } from "../../../protocol/jute/juteError.ts";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
-import {
-  leaseSupport,
-  PacketType,
-  RevalidateRequest,
-  type QuorumPacket,
-} from "../../../protocol/records/quorum.ts";
+import { canHoldRequestsZxid } from "../../../protocol/records/extensions.ts";
+import { PacketType, RevalidateRequest, type QuorumPacket } from "../../../protocol/records/quorum.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { AuthId } from "../auth/authId.ts";
 import type { ValidationRequest } from "../requests/serverRole.ts";
@@ -52,48 +48,10 @@ export function writeRequest(
   }
 }
 
-/**
- * The zxid of a REVALIDATE request with `canHoldRequests`. The zxid of the response is the commit barrier.
- * ZooKeeper and earlier Zabra releases send -1 in both packets.
- */
-export const canHoldRequestsZxid = 0n;
-
 /** Decodes a learner's REVALIDATE. Throws JuteError if the data is malformed. */
 export function decodeValidationRequest({ zxid, data }: QuorumPacket): ValidationRequest {
   const { sessionId, timeout } = RevalidateRequest.decode(data ?? emptyBytes);
   return { sessionId, timeoutMs: timeout, canHoldRequests: zxid === canHoldRequestsZxid };
-}
-
-/** What a Zabra leader or observer master adds to its PINGs. Apache ZooKeeper learners ignore it. */
-export interface PingData {
-  /** The silence after which the leader may be replaced (zabra.leaderTimeoutMs), or 0 for syncLimit. */
-  readonly leaderTimeoutMs: number;
-  /** Sessions with ephemeral znodes that have moved from the recipient to another server. */
-  readonly movedSessionIds: readonly bigint[];
-}
-
-export function encodePingData({ leaderTimeoutMs, movedSessionIds }: PingData): Uint8Array {
-  const writer = new JuteWriter(leaseSupport.length + 8 + 8 * movedSessionIds.length);
-  writer.writeBytes(leaseSupport);
-  writer.writeInt(leaderTimeoutMs);
-  writer.writeInt(movedSessionIds.length);
-  for (const sessionId of movedSessionIds) writer.writeLong(sessionId);
-  return writer.view();
-}
-
-const pingReader = new JuteReader(new Uint8Array(0));
-
-/** Returns null if the sender does not support leases. Throws JuteError if the data is malformed. */
-export function decodePingData(data: Uint8Array | null): PingData | null {
-  if (data === null) return null;
-  pingReader.resetWithin(data);
-  if (!pingReader.skip(leaseSupport)) return null;
-  // The first release with leases sends nothing more.
-  if (pingReader.remaining === 0) return { leaderTimeoutMs: 0, movedSessionIds: [] };
-  const leaderTimeoutMs = pingReader.readInt();
-  const movedSessionIds: bigint[] = [];
-  for (let count = pingReader.readInt(); count > 0; count--) movedSessionIds.push(pingReader.readLong());
-  return { leaderTimeoutMs, movedSessionIds };
 }
 
 /** Offset of the time field in a transaction header, after the client ID, cxid, and zxid. */

@@ -1,3 +1,4 @@
+import type { MoveCount, MoveReport, MoveSummary } from "../../../protocol/records/extensions.ts";
 import type { PeerLogCode } from "../logMessage.ts";
 import type { LeaderRole, LearnerRole } from "../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../requests/zooKeeperServer.ts";
@@ -5,7 +6,6 @@ import type { EpochKind } from "../storage/epochFiles.ts";
 import type { LearnerHandler } from "./leader/learnerHandler.ts";
 import type { DigestRecovery } from "./learner/digestMismatch.ts";
 import type { QuorumConfig } from "./quorum/quorumConfig.ts";
-import type { MoveCount, MoveReport, MoveSummary } from "./sessionMoves.ts";
 
 /** Interval at which both sides log the progress of a long sync. */
 export const syncProgressIntervalMs = 10_000;

@@ -1,12 +1,7 @@
-import { notificationVersion, PeerState, type Notification } from "../../../../protocol/records/election.ts";
+import { PeerState, type Notification } from "../../../../protocol/records/election.ts";
+import { VoteVersion } from "../../../../protocol/records/extensions.ts";
 import { getVoters, isQuorum, type ElectionConfigs, type ElectionState } from "./types.ts";
 import { noVote, type Candidate, type VoteTracker } from "./votes.ts";
-
-/**
- * The notification version of a server whose operator has accepted the loss of writes. Apache ZooKeeper and
- * earlier Zabra releases read every version above 1 alike.
- */
-export const overrideVersion = 0x4_0000 | notificationVersion;
 
 /** What a vote shows about the ensemble's past, from the weakest evidence to the strongest. */
 const Evidence = { none: 0, standaloneData: 1, unverifiedData: 2, leader: 3 } as const;
@@ -89,7 +84,7 @@ export class DataLossGuard {
   #isElectedByOverride(state: ElectionState, configs: ElectionConfigs, roundVotes: VoteTracker): boolean {
     const supporterSids = [...getVoters(configs)].filter((sid) => {
       const vote = roundVotes.get(sid);
-      if (this.#versionBySid.get(sid) !== overrideVersion || vote?.leader !== state.sid) return false;
+      if (this.#versionBySid.get(sid) !== VoteVersion.override || vote?.leader !== state.sid) return false;
       const isForThisData = vote.zxid === state.lastLoggedZxid && vote.peerEpoch === state.currentEpoch;
       return isForThisData && !this.canBeOldVote(sid, vote.electionEpoch);
     });

@@ -1,6 +1,7 @@
 import { notificationVersion, PeerState, type Notification } from "../../../../protocol/records/election.ts";
+import { VoteVersion } from "../../../../protocol/records/extensions.ts";
 import { assert } from "../../../util/assert.ts";
-import { DataLossGuard, overrideVersion } from "./dataLossGuard.ts";
+import { DataLossGuard } from "./dataLossGuard.ts";
 import {
   canLead,
   DeferredCandidacy,
@@ -461,7 +462,7 @@ export class FastLeaderElection {
     const leader = candidate === noCandidate ? sid : candidate.leader;
     const vote = { state: this.#state, leader, zxid, electionEpoch, peerEpoch };
     const isOverride = version === notificationVersion && this.#electionState.hasOverride === true;
-    const notification = { ...vote, version: isOverride ? overrideVersion : version, config };
+    const notification = { ...vote, version: isOverride ? VoteVersion.override : version, config };
     if (sid === this.#electionState.sid) this.#selfNotifications.push(notification);
     else this.#listener.send(sid, notification);
   }
@@ -524,7 +525,7 @@ export class FastLeaderElection {
   #hasMissedProposal(sid: bigint, notification: Notification): boolean {
     const { electionEpoch, version } = notification;
     if (electionEpoch !== this.#logicalClock) return electionEpoch < this.#logicalClock;
-    if (version !== overrideVersion || this.#remindedSids.has(sid)) return false;
+    if (version !== VoteVersion.override || this.#remindedSids.has(sid)) return false;
     return isPreferred(this.#proposal, notification, this.#configs);
   }
 

@@ -1,6 +1,11 @@
-import { JuteWriter } from "../../../../protocol/jute/writer.ts";
+import {
+  decodeMoveReport,
+  encodeMoveSummary,
+  type MoveCount,
+  type MoveReport,
+  type MoveSummary,
+} from "../../../../protocol/records/extensions.ts";
 import { PacketType } from "../../../../protocol/records/quorum.ts";
-import { decodeMoveReport, type MoveCount, type MoveReport, type MoveSummary } from "../sessionMoves.ts";
 import type { LearnerConnections } from "./learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "./learnerHandler.ts";
 
@@ -68,12 +73,8 @@ export class MoveAnnouncer {
   encodeSummary(learner: LearnerHandler): Uint8Array | null {
     const report = this.#reportByLearner.get(learner);
     if (report === undefined) return null;
-    const isProven = this.#hasSeenAllMoves(report);
-    const writer = new JuteWriter();
-    writer.writeLong(BigInt(this.moves.count));
-    writer.writeBoolean(isProven);
-    if (isProven) for (const sessionId of this.#movedSessionIds) writer.writeLong(sessionId);
-    return writer.view();
+    const movedSessionIds = this.#hasSeenAllMoves(report) ? this.#movedSessionIds : null;
+    return encodeMoveSummary({ count: this.moves.count, movedSessionIds });
   }
 
   /** Announces that a session is resuming. Must be called before the leader asks a quorum to confirm it. */

@@ -2,6 +2,12 @@ import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import {
+  canHoldRequestsZxid,
+  decodePingData,
+  type MoveSummary,
+  type PingData,
+} from "../../../../protocol/records/extensions.ts";
+import {
   ActivateInfo,
   InformAndActivate,
   PacketType,
@@ -22,15 +28,7 @@ import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import { isNextZxid } from "../../storage/logGapsAndDuplicates.ts";
 import { LeaseRenewer } from "../leaseGrantAndRenewal.ts";
 import type { ObserverMaster } from "../observerMaster.ts";
-import {
-  canHoldRequestsZxid,
-  decodePingData,
-  readTxnConfig,
-  readTxnTime,
-  writePacket,
-  writeRequest,
-  type PingData,
-} from "../packetCodec.ts";
+import { readTxnConfig, readTxnTime, writePacket, writeRequest } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import {
   syncProgressIntervalMs,
@@ -39,7 +37,6 @@ import {
   type ProposedTxn,
   type RoleListener,
 } from "../roleInterfaces.ts";
-import type { MoveSummary } from "../sessionMoves.ts";
 import { DigestChecker } from "./digestMismatch.ts";
 import { LearnerSync, type LearnerState, type LearnerSyncListener } from "./syncWithLeader.ts";
 

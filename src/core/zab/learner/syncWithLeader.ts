@@ -1,5 +1,10 @@
 import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import {
+  decodeMoveSummary,
+  encodeAckEpoch,
+  type MoveSummary,
+} from "../../../../protocol/records/extensions.ts";
+import {
   AckEpoch,
   ActivateInfo,
   InformAndActivate,
@@ -17,7 +22,6 @@ import { isMoreRecent, type StateSummary } from "../leader/epochAgreement.ts";
 import { readConfig, readTxnConfig } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { ProposedTxn, RoleListener, SyncHistory } from "../roleInterfaces.ts";
-import { decodeMoveSummary, encodeAckEpoch, type MoveSummary } from "../sessionMoves.ts";
 
 /** The state of a learner when it connects. */
 export interface LearnerState {

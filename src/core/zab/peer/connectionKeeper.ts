@@ -1,8 +1,8 @@
+import type { MoveCount, MoveReport, MoveSummary } from "../../../../protocol/records/extensions.ts";
 import type { Clock } from "../../clock.ts";
 import { dropConnection, SuspendedClients } from "../../requests/suspendedClients.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { ConnectionRetention } from "../roleInterfaces.ts";
-import type { MoveCount, MoveReport, MoveSummary } from "../sessionMoves.ts";
 import type { PeerData } from "./peerData.ts";
 
 /**

@@ -1,4 +1,5 @@
 import { notificationVersion, PeerState, type Notification } from "../../../../protocol/records/election.ts";
+import { VoteVersion } from "../../../../protocol/records/extensions.ts";
 import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { FastLeaderElection } from "../election/fastLeaderElection.ts";
@@ -8,16 +9,6 @@ import type { ConfigStore } from "./configStore.ts";
 import type { LearnerManager } from "./learnerManager.ts";
 import type { PeerOptions } from "./options.ts";
 import type { PeerIo } from "./peerIo.ts";
-
-/**
- * Notification versions with which a server says that it does not hear the leader. Apache ZooKeeper and
- * earlier Zabra releases read every version above 1 alike, so they see an ordinary vote.
- */
-const PreVoteVersion = { request: 0x1_0000 | notificationVersion, reply: 0x2_0000 | notificationVersion };
-
-export function isPreVote({ version }: Notification): boolean {
-  return version === PreVoteVersion.request || version === PreVoteVersion.reply;
-}
 
 /** Pre-votes start at half of the timeout and repeat every quarter, so the third marks its end. */
 const preVotesUntilTimeout = 3;
@@ -85,7 +76,7 @@ export class SilentLeaderDetector {
       preVoteCount: this.#getPreVoteCount(learner) + 1,
     };
     if (!this.#isProbingDisk) {
-      this.#sendToVoters(PreVoteVersion.request);
+      this.#sendToVoters(VoteVersion.preVoteRequest);
       if (this.#silence.preVoteCount === 1 && this.#deps.config.isParticipant) this.#probeDisk(learner);
     }
     this.#leaveIfQuorumAgrees(learner);
@@ -94,7 +85,8 @@ export class SilentLeaderDetector {
   handlePreVote(sid: bigint, preVote: Notification): void {
     const { options, config, clock, learnerManager } = this.#deps;
     if (options.leaderTimeoutMs === 0) return;
-    if (preVote.version === PreVoteVersion.request && !this.#isProbingDisk) this.#replyIfAgreed(sid, preVote);
+    if (preVote.version === VoteVersion.preVoteRequest && !this.#isProbingDisk)
+      this.#replyIfAgreed(sid, preVote);
     const { learner } = learnerManager;
     if (learner === null || !config.committed.votingMembers.has(sid)) return;
     const nowMs = clock.monotonicMs;
@@ -196,7 +188,7 @@ export class SilentLeaderDetector {
     const hasSameLeader =
       state !== PeerState.LOOKING && currentVote.leader === leader && currentVote.peerEpoch <= peerEpoch;
     if (!hasSameLeader || (learner !== null && this.#getPreVoteCount(learner) > 0))
-      election.sendVote(sid, PreVoteVersion.reply);
+      election.sendVote(sid, VoteVersion.preVoteReply);
   }
 
   #leaveIfQuorumAgrees(learner: Learner): void {

@@ -4,7 +4,7 @@ import {
   PeerState,
   type Notification,
 } from "../../../../../protocol/records/election.ts";
-import { overrideVersion } from "../../../../../src/core/zab/election/dataLossGuard.ts";
+import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
 import type {
   DataLossReason,
@@ -779,9 +779,14 @@ describe("FastLeaderElection on a server with no data", () => {
   });
 
   for (const [title, versions, electionEpoch, decisions] of [
-    ["leads if both have the override", [overrideVersion, overrideVersion], 2n, [[PeerState.LEADING, 2n]]],
-    ["abstains if one lacks the override", [overrideVersion, notificationVersion], 2n, []],
-    ["abstains if their votes may be old", [overrideVersion, overrideVersion], 1n, []],
+    [
+      "leads if both have the override",
+      [VoteVersion.override, VoteVersion.override],
+      2n,
+      [[PeerState.LEADING, 2n]],
+    ],
+    ["abstains if one lacks the override", [VoteVersion.override, notificationVersion], 2n, []],
+    ["abstains if their votes may be old", [VoteVersion.override, VoteVersion.override], 1n, []],
   ] as const)
     it(`is elected by two voters after losing its logs, and ${title}`, () => {
       const peer = createEmptyPeer({ dataLoss: "lostLogs", zxid: 9n });
@@ -795,8 +800,8 @@ describe("FastLeaderElection on a server with no data", () => {
   it("repeats its vote once for a voter with the override that proposes worse data", () => {
     const peer = createEmptyPeer({ dataLoss: "lostLogs", zxid: 9n });
     peer.takeSent();
-    for (let i = 0; i < 2; i++) peer.receive(1n, { zxid: 8n, peerEpoch: 0n, version: overrideVersion });
-    peer.receive(3n, { zxid: 9n, peerEpoch: 0n, version: overrideVersion });
+    for (let i = 0; i < 2; i++) peer.receive(1n, { zxid: 8n, peerEpoch: 0n, version: VoteVersion.override });
+    peer.receive(3n, { zxid: 9n, peerEpoch: 0n, version: VoteVersion.override });
     expect(peer.takeSent()).to.deep.equal(["1: 2 9 1 0"]);
   });
 

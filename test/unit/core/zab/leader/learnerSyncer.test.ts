@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
+import { encodeAckEpoch } from "../../../../../protocol/records/extensions.ts";
 import { AckEpoch, PacketType } from "../../../../../protocol/records/quorum.ts";
 import { maxCachedBytes } from "../../../../../src/core/zab/leader/learnerBacklog.ts";
 import type { LearnerHandler } from "../../../../../src/core/zab/leader/learnerHandler.ts";
 import { maxBacklogGrowthBytes } from "../../../../../src/core/zab/leader/learnerSyncer.ts";
-import { encodeAckEpoch } from "../../../../../src/core/zab/sessionMoves.ts";
 import { epochZxid, openSession, startEstablishedLeader, type LeaderFixture } from "./leaderFixture.ts";
 
 describe("LearnerSyncer", () => {

@@ -1,0 +1,153 @@
+// Everything that Zabra adds to ZooKeeper's election and quorum protocols. Released servers depend on these
+// bytes, so they can be extended but never changed. spec/extensions.md describes how each extension is
+// negotiated, and what ZooKeeper and earlier releases do with it.
+import { JuteReader } from "../jute/reader.ts";
+import { JuteWriter } from "../jute/writer.ts";
+import { notificationVersion, type Notification } from "./election.ts";
+
+// ---- notifications ------------------------------------------------------------------------------
+
+/** Values of `Notification.version`, which ZooKeeper and Zabra 0.1.0 read as an ordinary vote. */
+export const VoteVersion = {
+  /** The sender does not hear its leader. */
+  preVoteRequest: 0x1_0000 | notificationVersion,
+  /** The sender does not hear the recipient's leader either. */
+  preVoteReply: 0x2_0000 | notificationVersion,
+  /** The sender's operator has accepted the loss of writes. */
+  override: 0x4_0000 | notificationVersion,
+} as const;
+
+export function isPreVote({ version }: Notification): boolean {
+  return version === VoteVersion.preVoteRequest || version === VoteVersion.preVoteReply;
+}
+
+// ---- packet types -------------------------------------------------------------------------------
+
+/** The values that Zabra adds to `PacketType`. */
+export const extensionPacketTypes = {
+  /**
+   * Zabra only: renews session leases. The request and the response both carry a `TouchTable`. A learner
+   * sends LEASE only if the PINGs from its leader or observer master carry `leaseSupport`.
+   */
+  LEASE: 100,
+  /**
+   * Zabra only: announces that the session whose ID is in the zxid field is resuming. A leader sends MOVE
+   * only to learners that have reported a move count in their ACKEPOCH.
+   */
+  MOVE: 101,
+  /** Zabra only: a learner's timestamp in the zxid field, which a leader that sends MOVE returns at once. */
+  ECHO: 102,
+} as const;
+
+// ---- PING ---------------------------------------------------------------------------------------
+
+/**
+ * PING payload that a leader or observer master sends to advertise LEASE support. Apache ZooKeeper sends
+ * PINGs without data, and its learners ignore this byte.
+ */
+export const leaseSupport = Uint8Array.of(1);
+
+/** What a Zabra leader or observer master adds to its PINGs. Apache ZooKeeper learners ignore it. */
+export interface PingData {
+  /** The silence after which the leader may be replaced (zabra.leaderTimeoutMs), or 0 for syncLimit. */
+  readonly leaderTimeoutMs: number;
+  /** Sessions with ephemeral znodes that have moved from the recipient to another server. */
+  readonly movedSessionIds: readonly bigint[];
+}
+
+export function encodePingData({ leaderTimeoutMs, movedSessionIds }: PingData): Uint8Array {
+  const writer = new JuteWriter(leaseSupport.length + 8 + 8 * movedSessionIds.length);
+  writer.writeBytes(leaseSupport);
+  writer.writeInt(leaderTimeoutMs);
+  writer.writeInt(movedSessionIds.length);
+  for (const sessionId of movedSessionIds) writer.writeLong(sessionId);
+  return writer.view();
+}
+
+const pingReader = new JuteReader(new Uint8Array(0));
+
+/** Returns null if the sender does not support leases. Throws JuteError if the data is malformed. */
+export function decodePingData(data: Uint8Array | null): PingData | null {
+  if (data === null) return null;
+  pingReader.resetWithin(data);
+  if (!pingReader.skip(leaseSupport)) return null;
+  // The first release with leases sends nothing more.
+  if (pingReader.remaining === 0) return { leaderTimeoutMs: 0, movedSessionIds: [] };
+  const leaderTimeoutMs = pingReader.readInt();
+  const movedSessionIds: bigint[] = [];
+  for (let count = pingReader.readInt(); count > 0; count--) movedSessionIds.push(pingReader.readLong());
+  return { leaderTimeoutMs, movedSessionIds };
+}
+
+// ---- REVALIDATE ---------------------------------------------------------------------------------
+
+/**
+ * The zxid of a REVALIDATE request with `canHoldRequests`. The zxid of the response is the commit barrier.
+ * ZooKeeper and earlier Zabra releases send -1 in both packets.
+ */
+export const canHoldRequestsZxid = 0n;
+
+// ---- ACKEPOCH and UPTODATE ----------------------------------------------------------------------
+
+// These let a new leader prove that a learner knows of every session that resumed under the previous leader.
+// See docs/design/failover.md#session-moves.
+
+const ackEpochBytes = 17;
+
+/** How many moves a member has seen in the epoch in which it last served clients. */
+export interface MoveCount {
+  /** 0 if the member knows no count. */
+  readonly epoch: number;
+  count: number;
+}
+
+/** What a learner adds to its ACKEPOCH. */
+export interface MoveReport extends MoveCount {
+  /** Whether connections are waiting for the next role. A snapshot would disconnect them. */
+  readonly hasSuspendedClients: boolean;
+}
+
+/** The data of UPTODATE for a learner that has reported a `MoveCount`. */
+export interface MoveSummary {
+  /** The number of moves in the leader's epoch so far. */
+  readonly count: number;
+  /** Those moves, or null unless the learner has provably seen every confirmed move of the previous epoch. */
+  readonly movedSessionIds: readonly bigint[] | null;
+}
+
+/** Encodes ACKEPOCH data. ZooKeeper and Zabra 0.1.0 read only `currentEpoch`. */
+export function encodeAckEpoch(currentEpoch: number, report: MoveReport): Uint8Array {
+  const writer = new JuteWriter(ackEpochBytes);
+  writer.writeInt(currentEpoch);
+  writer.writeInt(report.epoch);
+  writer.writeLong(BigInt(report.count));
+  writer.writeBoolean(report.hasSuspendedClients);
+  return writer.view();
+}
+
+/** Returns null if the ACKEPOCH data has no report. */
+export function decodeMoveReport(data: Uint8Array): MoveReport | null {
+  if (data.length < ackEpochBytes) return null;
+  const reader = new JuteReader(data, 4);
+  const epoch = reader.readInt();
+  return { epoch, count: Number(reader.readLong()), hasSuspendedClients: reader.readBoolean() };
+}
+
+export function encodeMoveSummary({ count, movedSessionIds }: MoveSummary): Uint8Array {
+  const writer = new JuteWriter();
+  writer.writeLong(BigInt(count));
+  writer.writeBoolean(movedSessionIds !== null);
+  for (const sessionId of movedSessionIds ?? []) writer.writeLong(sessionId);
+  return writer.view();
+}
+
+/** Returns null if the leader announces no moves. Throws JuteError if the data is malformed. */
+export function decodeMoveSummary(data: Uint8Array | null): MoveSummary | null {
+  if (data === null || data.length === 0) return null;
+  const reader = new JuteReader(data);
+  const count = Number(reader.readLong());
+  if (!reader.readBoolean()) return { count, movedSessionIds: null };
+  const movedSessionIds: bigint[] = [];
+  while (reader.remaining > 0) movedSessionIds.push(reader.readLong());
+  return { count, movedSessionIds };
+}
