@@ -28,6 +28,7 @@ import { parseScript } from "../../src/server/config/startScriptChecks.ts";
 import { formatLogLine } from "../../src/server/log/lineFormat.ts";
 import { createPatternLayout } from "../../src/server/log/logbackPattern.ts";
 import { parsePem } from "../../src/server/tls/pem.ts";
+import { parseSrvrResponse } from "../../src/util/srvrResponse.ts";
 
 /** A parser for textFuzz.ts to fuzz, with its sample inputs. */
 export interface TextParser {
@@ -226,4 +227,11 @@ export const textParsers: readonly TextParser[] = [
     parse: (text) => StatsTrack.parse(Buffer.from(text)),
   },
   { name: "four-letter whitelist", samples: ["ruok, stat,*"], parse: (text) => parseWhitelist(text, true) },
+  {
+    name: "srvr response",
+    samples: [
+      "Zookeeper version: 3.9.5-293c895a, built on 2026-02-11 20:18 UTC\nZxid: 0x100000002\nMode: leader\n",
+    ],
+    parse: parseSrvrResponse,
+  },
 ];

@@ -7,6 +7,7 @@ import { wallMs } from "../../node/realTime.ts";
 import { isWildcardHost } from "../../server/config/hostNames.ts";
 import { formatAddress } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage, isCausedBy } from "../../util/errorInspection.ts";
+import { parseSrvrResponse } from "../../util/srvrResponse.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
 
 /** A server to probe, and its entry in /zookeeper/config, if known. */
@@ -185,7 +186,7 @@ export class ServerProber {
       ...(member?.isParticipant === false ? { isObserver: true as const } : {}),
     };
     try {
-      return { ...identity, ...parseSrvrResponse(await this.#sendCommand(server, "srvr")) };
+      return { ...identity, ...describeServer(await this.#sendCommand(server, "srvr")) };
     } catch (error) {
       const previousOutage = previousResult?.servers.find((entry) => entry.address === address)?.silence;
       return {
@@ -198,14 +199,11 @@ export class ServerProber {
   }
 }
 
-/** Parses a `srvr` response. Throws if it is not from a ZooKeeper server. */
-function parseSrvrResponse(text: string): Pick<ProbedServer, "role" | "facts"> {
-  if (text.includes("not currently serving")) return { role: "looking", facts: {} };
-  if (text.includes("not in the whitelist")) return { role: "unknown", facts: {} };
-  const fields = Object.fromEntries(
-    Array.from(text.matchAll(/^([^:\n]+): (.*)$/gm), ([, name, value]) => [name, value]),
-  );
-  const mode: string | undefined = fields["Mode"];
+/** Describes a server by its `srvr` response. Throws if it is not a ZooKeeper server. */
+function describeServer(text: string): Pick<ProbedServer, "role" | "facts"> {
+  const { fields, mode, isNotServing, isRejected } = parseSrvrResponse(text);
+  if (isNotServing) return { role: "looking", facts: {} };
+  if (isRejected) return { role: "unknown", facts: {} };
   if (mode === undefined)
     throw new Error(`not a ZooKeeper server: the response begins with ${JSON.stringify(text.slice(0, 20))}`);
   return {

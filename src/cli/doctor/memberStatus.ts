@@ -2,6 +2,7 @@ import { parseConnectString } from "../../client/connectString.ts";
 import { createLinkFactory } from "../../client/node/linkFactory.ts";
 import type { TlsOptions } from "../../client/node/tls.ts";
 import { FULL_VERSION, ZOOKEEPER_VERSION } from "../../core/metrics/apacheVersion.ts";
+import { parseSrvrResponse } from "../../util/srvrResponse.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
 import { parseHealthResponse, type HealthCondition } from "../health/healthcheckCommand.ts";
 import type { MemberRow } from "./reportFormat.ts";
@@ -35,10 +36,8 @@ export async function queryMemberStatus(
       (await sendFourLetterCommand((listener) => openLink(server, listener), command, responseLimits)).bytes,
     );
 
-  const srvr = await send("srvr");
-  const version = /^Zookeeper version: (.*)$/m.exec(srvr)?.[1];
-  if (version === undefined && !srvr.includes("not currently serving"))
-    return { row: unknownRow, conditions: null };
+  const { version, mode, isNotServing } = parseSrvrResponse(await send("srvr"));
+  if (version === undefined && !isNotServing) return { row: unknownRow, conditions: null };
   const mayBeZabra = version === undefined || version === FULL_VERSION;
   const health = mayBeZabra && canTryHlth ? parseHealthResponse(await send("hlth")) : null;
   if (health !== null) {
@@ -48,7 +47,7 @@ export async function queryMemberStatus(
       conditions,
     };
   }
-  const role = /^Mode: (.*)$/m.exec(srvr)?.[1] ?? "not serving";
+  const role = mode ?? "not serving";
   // Zabra 0.1.0 reports ZooKeeper's version, and differs only in `envi`, which may not be whitelisted.
   const envi = mayBeZabra ? await send("envi") : "";
   const number = (version ?? /^zookeeper\.version=(.*)$/m.exec(envi)?.[1])?.split(/[-,]/)[0] ?? null;

@@ -13,6 +13,7 @@ import type {
 import { readStoreFile } from "../../server/net/clientTlsStores.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
+import { parseSrvrResponse } from "../../util/srvrResponse.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { ResponseTimeoutError, sendFourLetterCommand } from "../fourLetterClient.ts";
@@ -400,9 +401,8 @@ async function probeClientPort(config: ServerConfig, isLivenessCheck: boolean): 
   } catch (error) {
     return { isHealthy: false, message: `no response from ${hostPort}: ${describeProbeError(error)}` };
   }
-  const mode = /^Mode: (.*)$/m.exec(response)?.[1];
-  const isReadOnly = mode === "read-only" || /^READ-ONLY/m.test(response);
-  if (isLivenessCheck && mode === undefined && response.includes("not currently serving"))
+  const { mode, isReadOnly, isNotServing } = parseSrvrResponse(response);
+  if (isLivenessCheck && mode === undefined && isNotServing)
     return { isHealthy: true, message: `${hostPort} is live, but not serving requests` };
   if (isLivenessCheck && isReadOnly)
     return { isHealthy: true, message: `${hostPort} is live, but read-only` };

@@ -8,6 +8,7 @@ import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage, isError } from "../../util/errorInspection.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
+import { parseSrvrResponse } from "../../util/srvrResponse.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { ResponseTimeoutError, sendFourLetterCommand } from "../fourLetterClient.ts";
@@ -49,9 +50,9 @@ export async function runStatus(
       return ExitCode.UNEXPECTED_ERROR;
     }
     if (error !== null) throw error;
-    const modeLine = /^Mode: .*$/m.exec(bytes.toString())?.[0];
-    if (modeLine !== undefined) {
-      stdout.write(`${modeLine}\n`);
+    const { mode } = parseSrvrResponse(bytes.toString());
+    if (mode !== undefined) {
+      stdout.write(`Mode: ${mode}\n`);
       return ExitCode.EXECUTION_FINISHED;
     }
     // Installed systemd units (deploy/zookeeper.service) wait for the words "no leader", so keep them.

@@ -12,6 +12,7 @@ import { describeConnectError } from "../../server/net/addresses.ts";
 import type { DialTarget } from "../../server/peers/transport.ts";
 import { formatAddress, formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorCode, getErrorMessage, toError } from "../../util/errorInspection.ts";
+import { parseSrvrResponse } from "../../util/srvrResponse.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
 import { chooseObserverId } from "./observerId.ts";
@@ -127,13 +128,13 @@ async function queryServers(
   const queryServer = async (address: DialTarget): Promise<ServerStatus[]> => {
     try {
       const text = await runFourLetterCommand(address, "srvr", clientOptions);
-      const version = /^Zookeeper version: (\d+\.\d+\.\d+)/m.exec(text)?.[1];
-      const mode = /^Mode: (.*)$/m.exec(text)?.[1];
+      const { version: fullVersion = "", mode, isNotServing } = parseSrvrResponse(text);
+      const version = /^\d+\.\d+\.\d+/.exec(fullVersion)?.[0];
       if (version !== undefined && mode !== undefined && mode !== "read-only")
         return [{ address, version, mode }];
       if (text === "" && isTls)
         throw new Error(`connection closed after the TLS handshake; ${certificateHint}`);
-      const isLooking = mode !== undefined || text.includes("not currently serving");
+      const isLooking = mode !== undefined || isNotServing;
       isAnyServerLooking ||= isLooking;
       failures.push(`${formatAddress(address)} (${isLooking ? "no leader" : "not a ZooKeeper response"})`);
     } catch (error) {
@@ -217,7 +218,7 @@ async function readFingerprint(
   clientOptions: ConnectOptions,
 ): Promise<HistoryFingerprint> {
   await zk.sync();
-  const zxid = /^Zxid: (0x[0-9a-f]+)$/m.exec(await runFourLetterCommand(address, "srvr", clientOptions))?.[1];
+  const { zxid } = parseSrvrResponse(await runFourLetterCommand(address, "srvr", clientOptions));
   if (zxid === undefined) throw createFailure("the server lost its leader", "");
   // ACLs may deny access to any of these znodes.
   const names = await zk.children("/").catch(() => []);

@@ -4,6 +4,7 @@ import { closeSync, openSync } from "node:fs";
 import { connect } from "node:net";
 import type { FaultCommand, MemberFaultState } from "../../console/messages/faults.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
+import { parseSrvrResponse } from "../../util/srvrResponse.ts";
 import type { FaultController } from "./controllerServer.ts";
 import type { MemberFaults, ParentMessage } from "./ensembleMemberFaults.ts";
 
@@ -113,10 +114,9 @@ class MemberProcess {
     this.#statusAbortController = new AbortController();
     const statusText =
       this.state === "running" ? await queryStatus(port, this.#statusAbortController.signal) : "";
-    const reportedMode =
-      /^Mode: (.*)$/m.exec(statusText)?.[1] ?? (statusText === "" ? "starting" : "looking");
+    const { mode: servingMode, zxid = "" } = parseSrvrResponse(statusText);
+    const reportedMode = servingMode ?? (statusText === "" ? "starting" : "looking");
     const mode = { running: reportedMode, paused: "paused", stopped: "gone" }[this.state];
-    const zxid = /^Zxid: (.*)$/m.exec(statusText)?.[1] ?? "";
     this.role = servingRoles.find((role) => role === mode) ?? null;
     const epoch = zxid === "" ? "" : String(Number(BigInt(zxid) >> 32n));
     return [String(sid), String(port), mode, epoch, zxid, String(this.#process?.pid ?? "")];
