@@ -157,6 +157,40 @@ describe("the currentEpoch that a member reports in elections", () => {
       });
     });
 
+    it("survives a reload only while an accepted replacement directory stays in place", async () => {
+      await startWithLogDirs(replacementLogDir);
+      logDirectory.accept();
+      expect(await logDirectory.findFiles(true)).to.not.have.property("hasLostLogs");
+      await replaceTextFile(disk, replacementLogDir, "directoryId", "another volume");
+      expect(await logDirectory.findFiles(true)).to.include({ hasLostLogs: true });
+    });
+
+    it("does not depend on the old log directory if the member has never synchronized", async () => {
+      await writeEpoch(disk, snapshotDir, "current", 0);
+      await startWithLogDirs(replacementLogDir);
+      expect(logDirectory.isComplete).to.equal(true);
+      await writeEpoch(disk, snapshotDir, "current", 3);
+      expect(await startWithLogDirs(replacementLogDir, originalLogDir)).to.deep.equal([3, 0]);
+    });
+
+    describe("if the log directory is emptied while the server is running", () => {
+      beforeEach(() => {
+        for (const name of ["log.1", "directoryId"]) disk.eraseFile(`${originalLogDir}/${name}`);
+      });
+
+      it("is preserved if a snapshot holds the whole history", async () => {
+        await logDirectory.markComplete(true);
+        expect(await startWithLogDirs(originalLogDir)).to.deep.equal([3]);
+      });
+
+      it("is 0 if the history needs the logs", async () => {
+        expect(await logDirectory.markComplete(false).catch((error: unknown) => error)).to.include({
+          code: "LOST_FOLDER",
+        });
+        expect(await startWithLogDirs(originalLogDir)).to.deep.equal([0]);
+      });
+    });
+
     it("stays 0 if synchronization with the leader is interrupted", async () => {
       await startWithLogDirs(replacementLogDir);
       await replaceTextFile(disk, replacementLogDir, "log.1", "x");
