@@ -1,0 +1,274 @@
+import { OpCode } from "../../../protocol/opcodes.ts";
+import { ReconfigRequest } from "../../../protocol/records/client.ts";
+import { Notification } from "../../../protocol/records/election.ts";
+import { defaultCoreOptions, defaultEnsembleConfig } from "../../harness/defaultOptions.ts";
+import { SimulatedConfigFiles } from "../../simulation/ensemble/configFiles.ts";
+import { BoundsChecker } from "../../simulation/ensemble/oracles/bounds.ts";
+import { noopProcessListener } from "../../simulation/ensemble/processInterfaces.ts";
+import { getDefaultSettings, type Settings } from "../../simulation/ensemble/settings.ts";
+import { SeededRandom } from "../../simulation/random.ts";
+import type { SimulatedDisk } from "../../simulation/simulatedDisk.ts";
+import { createDisk, dataDir } from "./initialDisk.ts";
+import { formatVote, parseFields, parseMembers, parseSids, parseVote, type Fields } from "./notation.ts";
+import { RecordedProcess } from "./recordedProcess.ts";
+import { parseLinks, ScriptedNetwork } from "./scriptedNetwork.ts";
+import { Transcript, type Topic } from "./transcript.ts";
+
+const simulatorSettings = getDefaultSettings(3);
+
+const topicsBySuffix = new Map<string, readonly Topic[]>([
+  ["quiet", ["state", "log"]],
+  ["discovery", ["state", "log", "discovery"]],
+]);
+const diskFields = ["zxid", "epoch", "accepted", "session", "initialize"];
+const damageFields = ["digest-mismatch", "lost-logs", "corrupt", "just-repaired", "no-database"];
+const settingFields = ["members", "proposed", "reconfig", "read-only", "observer-masters", "leaderTimeoutMs"];
+
+/** What a server keeps across restarts. */
+interface Server {
+  readonly settings: Settings;
+  readonly configs: SimulatedConfigFiles;
+  disk: SimulatedDisk;
+}
+
+/**
+ * Runs a scenario on whole peers, with the simulator's processes and disks. A server that the scenario does
+ * not start is scripted: it sends only the votes of `send` commands, and refuses learner connections.
+ */
+export class PeerRunner {
+  readonly #network = new ScriptedNetwork();
+  readonly #time = this.#network.time;
+  readonly #transcript = new Transcript(this.#time);
+  readonly #servers = new Map<bigint, Server>();
+  readonly #processes = new Map<bigint, RecordedProcess>();
+  readonly #failures: string[] = [];
+  #config = parseMembers("1,2,3");
+  #oracleSid: bigint | null = null;
+  /** Collects the votes that arrive while servers are starting. Null at any other time. */
+  #deferredDeliveries: (() => void)[] | null = null;
+
+  /** Runs a command and everything that it causes without a delay. Returns the reaction. */
+  async run(words: readonly string[]): Promise<string[]> {
+    const topics = topicsBySuffix.get(words[words.length - 1]);
+    this.#transcript.begin(topics ?? ["state", "log", "vote"]);
+    await this.#execute(topics === undefined ? words : words.slice(0, -1));
+    await this.#advance(0);
+    if (this.#failures.length > 0) throw new Error(this.#failures.join("\n"));
+    return this.#transcript.format();
+  }
+
+  async #execute([verb, target, ...args]: readonly string[]): Promise<void> {
+    switch (verb) {
+      case "ensemble":
+        return this.#defineEnsemble(target, args);
+      case "server":
+        return this.#defineServers(parseSids(target), args);
+      case "start":
+        return this.#start(parseSids(target));
+      case "bootstrap":
+        return this.#bootstrap(parseSids(target));
+      case "kill":
+        return parseSids(target).forEach((sid) => this.#kill(sid));
+      case "pause":
+        return parseSids(target).forEach((sid) => this.#pause(sid, Number(args[0])));
+      case "slow-disk":
+        return this.#slowDownDisk(BigInt(target), Number(args[0]));
+      case "oracle":
+        return void (this.#oracleSid = BigInt(target));
+      case "remove":
+        return this.#removeMember(target);
+      case "run":
+        return this.#advance(Number(target));
+      case "status":
+        return this.#printStatus();
+      default:
+        return this.#executeNetworkCommand(verb, target, args);
+    }
+  }
+
+  #executeNetworkCommand(verb: string, target: string, args: readonly string[]): void {
+    const network = this.#network;
+    const links = parseLinks(target);
+    switch (verb) {
+      case "send":
+        return links.forEach(([from, to]) => this.#deliverVote(from, to, parseVote(args, this.#config)));
+      case "hold":
+        return network.hold(links);
+      case "deliver":
+        return network.release(links).forEach((deliver) => deliver());
+      case "drop":
+        return void network.release(links);
+      case "delay":
+        return links.forEach(([from, to]) => network.setDelay(from, to, Number(args[0])));
+      case "partition":
+        return links.forEach(([from, to]) => network.partition(from, to));
+      case "heal":
+        return links.forEach(([from, to]) => network.heal(from, to));
+      case "close":
+        return links.forEach(([from, to]) => this.#getProcess(to).onElectionConnectionLost(from));
+      default:
+        throw new Error(`unknown command ${verb}`);
+    }
+  }
+
+  #advance(durationMs: number): Promise<void> {
+    // Pending promise callbacks run only after an event.
+    this.#time.schedule(0, () => undefined);
+    return this.#time.runUntil(this.#time.nowMs + durationMs);
+  }
+
+  #defineEnsemble(members: string, args: readonly string[]): void {
+    const hierarchyKeys = args.flatMap((arg) => /^(?:group|weight)\.\d+/.exec(arg) ?? []);
+    this.#config = parseMembers(members, parseFields(args, hierarchyKeys));
+  }
+
+  async #defineServers(sids: readonly bigint[], args: readonly string[]): Promise<void> {
+    const fields = parseFields(args, [...diskFields, ...damageFields, ...settingFields]);
+    const [members, proposed] = [fields.get("members"), fields.get("proposed")];
+    for (const sid of sids) {
+      const configs = new SimulatedConfigFiles(members === undefined ? this.#config : parseMembers(members));
+      if (proposed !== undefined) configs.saveProposed(parseMembers(proposed));
+      this.#servers.set(sid, {
+        settings: this.#createSettings(fields),
+        configs,
+        disk: await createDisk(fields),
+      });
+    }
+  }
+
+  /** Returns a server's default timeouts, without the random delay of observers. */
+  #createSettings(fields: Fields): Settings {
+    const { server, peer, storage } = simulatorSettings;
+    const { tickTimeMs } = defaultCoreOptions;
+    const reconfigEnabled = fields.has("reconfig");
+    const getOracleSid = (): bigint | null => this.#oracleSid;
+    return {
+      ...simulatorSettings,
+      server: {
+        ...server,
+        tickTimeMs,
+        localSessionsEnabled: fields.has("read-only"),
+        auth: { ...server.auth, skipAcl: true },
+        prep: { ...server.prep, reconfigEnabled, skipAcl: true },
+      },
+      peer: {
+        ...peer,
+        ...defaultEnsembleConfig,
+        tickTimeMs,
+        connectLimit: defaultEnsembleConfig.initLimit,
+        election: defaultEnsembleConfig,
+        observerDelayMs: 0,
+        reconfigEnabled,
+        hasObserverMasters: fields.has("observer-masters"),
+        readOnlyModeEnabled: fields.has("read-only"),
+        leaderTimeoutMs: Number(fields.get("leaderTimeoutMs") ?? defaultEnsembleConfig.leaderTimeoutMs),
+      },
+      storage: {
+        ...storage,
+        dirs: { snapshots: dataDir, logs: fields.has("lost-logs") ? "/logs/version-2" : dataDir },
+        dbAutocreate: !fields.has("no-database"),
+      },
+      get oracleSid() {
+        return getOracleSid();
+      },
+    };
+  }
+
+  /** Starts the servers together: each of them receives the first votes of the others. */
+  async #start(sids: readonly bigint[]): Promise<void> {
+    const firstVotes: (() => void)[] = [];
+    this.#deferredDeliveries = firstVotes;
+    for (const sid of sids) {
+      if (this.#processes.has(sid)) throw new Error(`server ${sid} is already running`);
+      const process = this.#createProcess(sid);
+      this.#processes.set(sid, process);
+      void process.start();
+      await this.#advance(0);
+    }
+    this.#deferredDeliveries = null;
+    for (const deliver of firstVotes) deliver();
+  }
+
+  #createProcess(sid: bigint): RecordedProcess {
+    const { settings, configs, disk } = this.#getServer(sid);
+    const fail = (message: string): void => void this.#failures.push(message);
+    return new RecordedProcess({ sid, configs, settings, clockRate: 1 }, disk, {
+      transcript: this.#transcript,
+      network: this.#network,
+      boundsChecker: new BoundsChecker(fail),
+      processListener: noopProcessListener,
+      getProcess: (otherSid) => this.#processes.get(otherSid) ?? null,
+      sendVote: (from, to, vote) => this.#sendVote(from, to, vote),
+      reportViolation: fail,
+      onProcessExit: (_, error) => fail(`server ${sid} exited: ${String(error)}`),
+      sendToClient: () => undefined,
+      onClientClose: () => undefined,
+      onUnread: () => undefined,
+    });
+  }
+
+  async #bootstrap(sids: readonly bigint[]): Promise<void> {
+    this.#transcript.begin([]);
+    await this.#start(sids);
+    await this.#advance(3000);
+    this.#transcript.begin(["state"]);
+    this.#printStatus();
+  }
+
+  #printStatus(): void {
+    const processes = [...this.#processes.values()].toSorted((a, b) => Number(a.sid - b.sid));
+    for (const { sid, status } of processes) this.#transcript.add("state", sid, status);
+  }
+
+  #kill(sid: bigint): void {
+    const process = this.#getProcess(sid);
+    process.kill(false);
+    this.#processes.delete(sid);
+    this.#getServer(sid).disk = process.disk.crash(new SeededRandom(1), true);
+  }
+
+  #pause(sid: bigint, durationMs: number): void {
+    this.#getProcess(sid).pausedUntilMs = this.#time.nowMs + durationMs;
+  }
+
+  #slowDownDisk(sid: bigint, syncMs: number): void {
+    this.#getServer(sid).disk.onOperation = ({ name }) =>
+      name === "datasync" ? new Promise<void>((resolve) => this.#time.schedule(syncMs, resolve)) : undefined;
+  }
+
+  #removeMember(leavingServers: string): void {
+    const leader = [...this.#processes.values()].find(({ core }) => core?.role.kind === "leader");
+    if (leader === undefined) throw new Error("there is no leader");
+    const request = { joiningServers: null, leavingServers, newMembers: null, curConfigId: -1n };
+    const body = ReconfigRequest.encode(request);
+    leader.handleInput(() => leader.core?.leaderWrites?.propose(OpCode.reconfig, 0n, body, null));
+  }
+
+  #sendVote(from: bigint, to: bigint, vote: Notification): void {
+    const text = `${formatVote(vote, this.#config)}${this.#network.describeLink([from, to])}`;
+    this.#transcript.add("vote", from, text, to);
+    this.#network.sendVote([from, to], () => this.#deliverVote(from, to, vote));
+  }
+
+  /** A vote for a paused server waits in its socket. A vote for a server that is down is lost. */
+  #deliverVote(from: bigint, to: bigint, vote: Notification): void {
+    if (this.#deferredDeliveries !== null)
+      return void this.#deferredDeliveries.push(() => this.#deliverVote(from, to, vote));
+    const process = this.#processes.get(to);
+    if (process === undefined) return;
+    const deliver = (): void => process.receiveNotification(from, Notification.encode(vote));
+    this.#time.schedule(Math.max(0, process.pausedUntilMs - this.#time.nowMs), deliver);
+  }
+
+  #getServer(sid: bigint): Server {
+    const server = this.#servers.get(sid);
+    if (server === undefined) throw new Error(`server ${sid} is not defined`);
+    return server;
+  }
+
+  #getProcess(sid: bigint): RecordedProcess {
+    const process = this.#processes.get(sid);
+    if (process === undefined) throw new Error(`server ${sid} is not running`);
+    return process;
+  }
+}
