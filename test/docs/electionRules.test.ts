@@ -1,0 +1,23 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { expect } from "chai";
+
+const directory = new URL("../scenarios/election/", import.meta.url);
+const files = readdirSync(directory).filter((name) => name.endsWith(".txt"));
+const page = readFileSync(new URL("../../docs/design/ensemble.md", import.meta.url), "utf8");
+const namedFiles = Array.from(page.matchAll(/`([\w-]+\.txt)`/g), ([, name]) => name);
+
+describe("the election rules in the replication design", () => {
+  it("name only scenario files that exist", () => {
+    expect(namedFiles.filter((name) => !files.includes(name))).to.deep.equal([]);
+  });
+
+  it("name every election scenario", () => {
+    expect(files.filter((name) => !namedFiles.includes(name))).to.deep.equal([]);
+  });
+
+  it("are each explained at the top of the scenario", () => {
+    const hasComment = (name: string): boolean =>
+      readFileSync(new URL(name, directory), "utf8").startsWith("# ");
+    expect(files.filter((name) => !hasComment(name))).to.deep.equal([]);
+  });
+});
