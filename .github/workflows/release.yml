@@ -64,7 +64,7 @@ jobs:
         env:
           SUFFIX: ${{ matrix.suffix }}
         run: node --import tsx compat/deployments/platforms/scenario.ts --executable dist/release/zabra-*-"$PLATFORM$SUFFIX"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.platform }}
           path: dist/release
@@ -87,7 +87,7 @@ jobs:
         with:
           node-version: 24
           package-manager-cache: false
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           path: dist/platforms
       - name: Combine the checksums and SBOMs
