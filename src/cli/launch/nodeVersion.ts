@@ -4,8 +4,11 @@
  */
 const minMajorVersion = 20;
 
-/** The error message for an unsupported Node version, or null if the version is supported. */
+/**
+ * The error message for an unsupported Node version, or null if the version is supported. Node 20.0 to 20.7
+ * pass this check, because only the lock on a data directory needs 20.8 (see directoryLock.ts).
+ */
 export const nodeVersionError: string | null =
   Number.parseInt(process.versions.node, 10) < minMajorVersion
-    ? `Zabra requires Node ${minMajorVersion} or later, but found Node ${process.versions.node}`
+    ? `Zabra requires Node 20.8 or later, but found Node ${process.versions.node}`
     : null;

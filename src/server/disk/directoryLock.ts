@@ -339,9 +339,11 @@ export class DirectoryLock {
 
   /**
    * Locks the directories, which may be identical. Missing directories are skipped. Throws ZabraError (exit
-   * code 3) if a directory is in use. Calls `warn` if a lock file cannot be created in a directory.
+   * code 3) if a directory is in use, and also if Node is too old. Calls `warn` if a lock file cannot be
+   * created in a directory.
    */
   static async acquire(paths: readonly string[], warn: (message: string) => void): Promise<DirectoryLock> {
+    checkNodeVersion();
     const lock = new DirectoryLock();
     try {
       const lockedDirIds = new Set<string>();
@@ -460,6 +462,20 @@ export class DirectoryLock {
     for (const server of this.#namedSockets.splice(0)) server.close();
     for (const { fd } of this.#dirs.splice(0)) if (fd !== null) closeSync(fd);
   }
+}
+
+/**
+ * Throws if Node cannot listen on the lock's abstract sockets. Before 20.8, Node either rejects their names
+ * or truncates them all to the same name.
+ */
+function checkNodeVersion(): void {
+  const { node } = process.versions;
+  if (process.platform !== "linux" || !/^20\.[0-7]\./.test(node)) return;
+  throw new ZabraError(
+    `Zabra requires Node 20.8 or later to use a data directory, but found Node ${node}`,
+    "upgrade Node",
+    { code: "FAILED" },
+  );
 }
 
 /** Identifies the directory that a path resolves to. */

@@ -82,7 +82,7 @@ describe("the bundled CLI", () => {
     }).catch((error: unknown) => error);
     expect(failure).to.include({
       code: 1,
-      stderr: "Zabra requires Node 20 or later, but found Node 18.19.0\n",
+      stderr: "Zabra requires Node 20.8 or later, but found Node 18.19.0\n",
     });
     expect(readFileSync(programPath, "utf8")).to.not.match(/\?\?|\?\.[\w[(]|require\("node:|\s#\w/);
   });
@@ -91,7 +91,7 @@ describe("the bundled CLI", () => {
     const oldNodeScript = `Object.defineProperty(process.versions, "node", { value: "18.19.0" });
       import("../package/index.js").catch((error) => console.log(error.message));`;
     const { stdout } = await execFileAsync(process.execPath, ["-e", oldNodeScript], { cwd: binDir });
-    expect(stdout).to.equal("Zabra requires Node 20 or later, but found Node 18.19.0\n");
+    expect(stdout).to.equal("Zabra requires Node 20.8 or later, but found Node 18.19.0\n");
   });
 
   it("ignores a code cache from another Node version", () => {

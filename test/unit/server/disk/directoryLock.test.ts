@@ -87,6 +87,24 @@ describe("DirectoryLock", function () {
     expect(warnings).to.deep.equal([]);
   });
 
+  it("requires Node 20.8 or later", async () => {
+    const { node } = process.versions;
+    const tryLockOn = (version: string): Promise<string> => {
+      Object.defineProperty(process.versions, "node", { value: version });
+      return tryLock(dir);
+    };
+    try {
+      for (const version of ["20.0.0", "20.7.0"])
+        expect(await tryLockOn(version)).to.include(
+          `Zabra requires Node 20.8 or later to use a data directory, but found Node ${version}`,
+        );
+      for (const version of ["20.8.0", "20.10.0", "22.0.0"])
+        expect(await tryLockOn(version)).to.equal("taken");
+    } finally {
+      Object.defineProperty(process.versions, "node", { value: node });
+    }
+  });
+
   it("cannot be acquired while a suspended process holds it", async () => {
     const { child } = await spawnLockHolder(dir);
     child.kill("SIGSTOP");
