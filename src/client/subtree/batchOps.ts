@@ -2,6 +2,7 @@ import { CreateMode } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
+import { isInvalidQuotaWrite, quotaRoot } from "../../core/tree/quota/statsTrack.ts";
 import { createErrorFromCode } from "../errors.ts";
 import type { ReplyBody, RequestBody, RequestType } from "../session/pendingRequest.ts";
 import type { Znode } from "./znodeSource.ts";
@@ -128,6 +129,16 @@ interface BatchOptions {
   readonly toError?: (op: MultiRequestOp, code: number) => Error;
 }
 
+/** As the last operation of a multi, makes Zabra accept the invalid quota znodes of a backup or export. */
+const restoreMarker: MultiRequestOp = {
+  type: OpCode.check,
+  record: { path: quotaRoot, version: anyVersion },
+};
+
+function needsRestoreMarker(op: MultiRequestOp): boolean {
+  return "data" in op.record && isInvalidQuotaWrite(getOpPath(op), op.record.data);
+}
+
 /** Applies one or more operations atomically. Rejects with the error of the operation that failed. */
 export async function sendBatch(
   send: RequestSender,
@@ -137,13 +148,14 @@ export async function sendBatch(
     toError = (op, code) => createErrorFromCode(code, getOpPath(op)),
   }: BatchOptions = {},
 ): Promise<void> {
-  const [firstOp] = ops;
+  const sentOps = ops.some(needsRestoreMarker) ? [...ops, restoreMarker] : ops;
+  const [firstOp] = sentOps;
   // Send a single operation unwrapped so that it can use all of `jute.maxbuffer`. `check` is only valid
   // inside a multi.
-  if (ops.length === 1 && firstOp.type !== OpCode.check)
+  if (sentOps.length === 1 && firstOp.type !== OpCode.check)
     return void (await send(firstOp.type, getOpPath(firstOp), firstOp.record));
-  const results = await send(OpCode.multi, multiPath, ops);
+  const results = await send(OpCode.multi, multiPath, sentOps);
   // Operations that precede the failed operation are also reported as errors, but with code 0.
   for (const [i, { type, record }] of results.entries())
-    if (type === OpCode.error && record.err !== 0) throw toError(ops[i], record.err);
+    if (type === OpCode.error && record.err !== 0) throw toError(sentOps[i], record.err);
 }

@@ -42,6 +42,24 @@ describe("the export and import tooling", function () {
   const runImport = () => runCli("import", jsonlFile, "--yes", "--server", server.connectString);
   const authArgs = ["--auth", "digest:super:secret"];
 
+  it("imports malformed quota data that an earlier release exported", async () => {
+    // The second import changes only the limits.
+    for (const limits of ["count=,bytes=5", "nonsense"]) {
+      const lines = [
+        '{"path":"/","data":""}',
+        '{"path":"/app","data":""}',
+        '{"path":"/zookeeper/quota/app","data":null}',
+        `{"path":"/zookeeper/quota/app/zookeeper_limits","data":"${limits}"}`,
+        '{"path":"/zookeeper/quota/zookeeper_limits","data":"count=5"}',
+      ];
+      writeFileSync(jsonlFile, `${lines.join("\n")}\n`);
+      const importResult = await runImport();
+      expect(importResult.code, importResult.stderr).to.equal(0);
+      const { stdout } = await runCli("export", "--server", server.connectString, ...authArgs);
+      expect(stdout.split("\n").slice(0, -1)).to.deep.equal(lines);
+    }
+  });
+
   it("round-trips znodes with ACLs, TTLs, containers and quotas", async () => {
     const lines = [
       '{"path":"/","data":""}',

@@ -5,6 +5,7 @@ import type { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { CreateRequest } from "../../../../protocol/records/client.ts";
 import { readMultiRequestOp, type MultiRequestOp } from "../../../../protocol/records/multiRecords.ts";
+import { quotaRoot } from "../../tree/quota/statsTrack.ts";
 import type { PrepContext, PrepResult, Submission } from "./prepContext.ts";
 import {
   isCreateMode,
@@ -103,13 +104,14 @@ export function prepareMulti(
     return ErrorCode.MARSHALLINGERROR;
   context.changes.beginMulti();
   const txns: TxnOp[] = [];
+  const isRestore = isRestoreMarker(ops.at(-1));
   let hasFailed = false;
   for (const op of ops) {
     if (hasFailed) {
       txns.push(createErrorOp(ErrorCode.RUNTIMEINCONSISTENCY));
       continue;
     }
-    const result = prepareOp(context, request, op);
+    const result = prepareOp(context, request, op, isRestore);
     if (typeof result === "number") {
       // An unexpected failure, such as a null ID in an ACL, fails the entire request rather than a single
       // operation.
@@ -128,18 +130,33 @@ export function prepareMulti(
   return { type: OpCode.multi, record: txns };
 }
 
-function prepareOp(context: PrepContext, request: Submission, op: MultiRequestOp): PrepResult {
+/**
+ * Returns whether the last operation of a multi marks the multi as a restore of stored data.
+ *
+ * DIFFERS: such a multi may write invalid quota znodes, because backups and exports of earlier releases can
+ * contain them. The marker is a check of /zookeeper/quota, which has no effect on other servers.
+ */
+function isRestoreMarker(op: MultiRequestOp | undefined): boolean {
+  return op?.type === OpCode.check && op.record.path === quotaRoot;
+}
+
+function prepareOp(
+  context: PrepContext,
+  request: Submission,
+  op: MultiRequestOp,
+  isRestore: boolean,
+): PrepResult {
   switch (op.type) {
     case OpCode.create:
     case OpCode.create2:
     case OpCode.createContainer:
-      return prepareCreate(context, request, op.type, op.record, -1n);
+      return prepareCreate(context, request, op.type, op.record, -1n, isRestore);
     case OpCode.createTTL:
-      return prepareCreate(context, request, op.type, op.record, op.record.ttl);
+      return prepareCreate(context, request, op.type, op.record, op.record.ttl, isRestore);
     case OpCode.delete:
       return prepareDelete(context, request, op.record);
     case OpCode.setData:
-      return prepareSetData(context, request, op.record);
+      return prepareSetData(context, request, op.record, isRestore);
     case OpCode.check:
       return prepareCheck(context, request, op.record);
     default:

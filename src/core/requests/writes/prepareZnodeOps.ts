@@ -10,6 +10,7 @@ import type {
 } from "../../../../protocol/records/client.ts";
 import { assert } from "../../../util/assert.ts";
 import { buildSequentialPath, isValidPath } from "../../../util/znodePaths.ts";
+import { isInvalidQuotaWrite, limitNodeName } from "../../tree/quota/statsTrack.ts";
 import { containerOwner, encodeTtlOwner, maxTtlMs } from "../../tree/znode/ephemeralOwner.ts";
 import { StatOffset, writeNewStat } from "../../tree/znode/statLayout.ts";
 import type { PendingNode } from "./outstandingChanges.ts";
@@ -20,6 +21,8 @@ import type { PreparedOp } from "./txnOp.ts";
 type CreateOpCode =
   typeof OpCode.create | typeof OpCode.create2 | typeof OpCode.createContainer | typeof OpCode.createTTL;
 
+const emptyData = new Uint8Array(0);
+
 /** Whether the flags are a valid create mode (CreateMode.fromFlag). */
 export function isCreateMode(flags: number): flags is CreateMode {
   return flags >= CreateMode.PERSISTENT && flags <= CreateMode.PERSISTENT_SEQUENTIAL_WITH_TTL;
@@ -29,6 +32,8 @@ export function isCreateMode(flags: number): flags is CreateMode {
  * Prepares create, create2, createContainer, and createTTL (PrepRequestProcessor.pRequest2TxnCreate). The
  * order of the checks determines error precedence (spec/client.md#create). `ttl` is -1 for opcodes without a
  * TTL.
+ *
+ * @param isRestore Whether the operation restores stored data. See `isRestoreMarker`.
  */
 export function prepareCreate(
   context: PrepContext,
@@ -36,6 +41,7 @@ export function prepareCreate(
   type: CreateOpCode,
   createRequest: CreateRequest,
   ttl: bigint,
+  isRestore = false,
 ): PrepResult {
   const modeError = validateCreateMode(context, type, createRequest.flags, ttl);
   if (modeError !== 0) return modeError;
@@ -61,6 +67,8 @@ export function prepareCreate(
   if (parent.getOwnerKind(context.settings) === "normal" || parent.isEphemeralCreate)
     return ErrorCode.NOCHILDRENFOREPHEMERALS;
   const { data } = createRequest;
+  // DIFFERS: ZooKeeper also rejects null data, which some clients send if the caller omits the data.
+  if (isInvalidQuotaWrite(path, data ?? emptyData) && !isRestore) return ErrorCode.BADARGUMENTS;
   const quotaError = checkQuota(context, path, data?.length ?? 0, 1);
   if (quotaError !== ErrorCode.OK) return quotaError;
 
@@ -287,11 +295,16 @@ function recordDeletion(context: PrepContext, zxid: bigint, parent: PendingNode,
   context.changes.remove(node);
 }
 
-/** Prepares a setData. The quota is checked before the version (spec/client.md#set-data). */
+/**
+ * Prepares a setData. The quota is checked before the version (spec/client.md#set-data).
+ *
+ * @param isRestore Whether the operation restores stored data. See `isRestoreMarker`.
+ */
 export function prepareSetData(
   context: PrepContext,
   request: Submission,
   setDataRequest: SetDataRequest,
+  isRestore = false,
 ): PrepResult {
   if (request.sessionError !== 0) return request.sessionError as ErrorCode;
   if (setDataRequest.path === null || setDataRequest.path === "") return ErrorCode.BADARGUMENTS;
@@ -299,6 +312,12 @@ export function prepareSetData(
   // An existing znode always has a valid path, so validate the path only if the znode is not found.
   if (node === null) return isValidPath(setDataRequest.path) ? ErrorCode.NONODE : ErrorCode.BADARGUMENTS;
   if (!context.access.isAllowed(node.acl, Perms.WRITE, request.authIds)) return ErrorCode.NOAUTH;
+  // A restore never overwrites the usage, which ZooKeeper before 3.9.7 cannot survive if it is malformed.
+  if (
+    isInvalidQuotaWrite(setDataRequest.path, setDataRequest.data) &&
+    !(isRestore && setDataRequest.path.endsWith(`/${limitNodeName}`))
+  )
+    return ErrorCode.BADARGUMENTS;
   const deltaBytes = (setDataRequest.data?.length ?? 0) - node.dataLength;
   const quotaError = checkQuota(context, setDataRequest.path, deltaBytes, 0);
   if (quotaError !== ErrorCode.OK) return quotaError;
@@ -336,8 +355,7 @@ export function prepareSetAcl(
 
   const version = incrementVersion(currentVersion);
   context.changes.beginUpdate(node);
-  // DIFFERS: the new ACL applies to the very next request. ZooKeeper 3.9 may check requests against the old
-  // ACL until this transaction is applied.
+  // The new ACL applies to the very next request, as in ZooKeeper since 3.9.7.
   node.acl = acl;
   node.setInt(StatOffset.aversion, version);
   context.changes.update(node);

@@ -3,7 +3,7 @@ import type { PrepContext } from "./prepContext.ts";
 
 /**
  * Checks quotas for a write that adds `bytes` bytes and `count` nodes (ZooKeeperServer.checkQuota). Returns
- * OK, QUOTAEXCEEDED, or MARSHALLINGERROR if the quota's limits or stats znode is malformed.
+ * OK or QUOTAEXCEEDED. Malformed entries in the quota's limits or stats znode are ignored.
  *
  * As in ZooKeeper, usage is read from the applied tree, so two creates in one multi can both succeed when the
  * quota allows only one. Under memory pressure, any write that grows the tree is rejected with QUOTAEXCEEDED,
@@ -17,12 +17,10 @@ export function checkQuota(context: PrepContext, path: string, bytes: number, co
   const quota = context.tree.getQuota(prefix);
   if (quota === null) return ErrorCode.OK;
   const { limits, stats } = quota;
-  if (!limits.isWellFormed) return ErrorCode.MARSHALLINGERROR;
   const shouldCheckCount = count !== 0 && (limits.count > -1n || limits.countHardLimit > -1n);
   const shouldCheckBytes = bytes !== 0 && (limits.bytes > -1n || limits.byteHardLimit > -1n);
   if (!shouldCheckCount && !shouldCheckBytes) return ErrorCode.OK;
   if (stats === null) return ErrorCode.OK;
-  if (!stats.isWellFormed) return ErrorCode.MARSHALLINGERROR;
   // Check the node count first. If that check rejects the write, the byte limit is not checked.
   if (shouldCheckCount) {
     const usage: ProjectedUsage = { path, prefix, dimension: "count", value: stats.count + BigInt(count) };

@@ -5,6 +5,7 @@ import { parseLong } from "../../jvm/strings.ts";
 export const quotaRoot = "/zookeeper/quota";
 export const limitNodeName = "zookeeper_limits";
 export const statNodeName = "zookeeper_stats";
+const quotaPathPrefix = "/zookeeper/quota/";
 
 /** Returns the path of the znode that stores the quota limits for `path`. */
 export function getLimitsPath(path: string): string {
@@ -21,6 +22,21 @@ export function trimQuotaPath(quotaPath: string): string {
   return quotaPath.slice(quotaRoot.length);
 }
 
+/**
+ * Returns whether ZooKeeper rejects a write of `data` to `path` (PrepRequestProcessor.validateQuotaData):
+ * the znode is a quota znode, and either its data is malformed or it belongs to no subtree.
+ */
+export function isInvalidQuotaWrite(path: string, data: Uint8Array | null): boolean {
+  if (!path.startsWith(quotaPathPrefix)) return false;
+  const slashIndex = path.lastIndexOf("/");
+  if (!isQuotaNodeName(path.slice(slashIndex + 1))) return false;
+  return slashIndex === quotaRoot.length || !StatsTrack.parse(data).isWellFormed;
+}
+
+export function isQuotaNodeName(name: string): boolean {
+  return name === limitNodeName || name === statNodeName;
+}
+
 /** Sentinel for a limit or usage value that is not set. */
 const unsetValue = -1n;
 
@@ -35,7 +51,7 @@ export class StatsTrack {
 
   /**
    * Parses the data of a quota znode. Parts that are not `key=value` are ignored and set `isWellFormed` to
-   * false, whereas ZooKeeper throws. Null data is also malformed. Empty data is valid and sets no values.
+   * false. Null data is also malformed. Empty data is valid and sets no values.
    */
   static parse(bytes: Uint8Array | null): StatsTrack {
     const stats = new StatsTrack();
@@ -44,7 +60,7 @@ export class StatsTrack {
     return stats;
   }
 
-  /** Whether ZooKeeper would also be able to parse the text. */
+  /** Whether ZooKeeper accepts the text in a write (StatsTrack.isValidStatsData). */
   get isWellFormed(): boolean {
     return this.#isWellFormed;
   }
@@ -95,8 +111,8 @@ export class StatsTrack {
       // `count==5` has an empty value, which means no limit.
       const hasValue = parts.slice(1).some((part) => part !== "");
       const parsedValue = value === "" ? unsetValue : parseLong(value);
-      if (parsedValue !== null) this.#values.set(key, parsedValue);
-      if (!hasValue || parsedValue === null) this.#isWellFormed = false;
+      if (key === "" || !hasValue || parsedValue === null) this.#isWellFormed = false;
+      else this.#values.set(key, parsedValue);
     }
   }
 }

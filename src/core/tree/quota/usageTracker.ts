@@ -5,6 +5,7 @@ import type { NodeTable } from "../nodeTable.ts";
 import {
   getLimitsPath,
   getStatsPath,
+  isQuotaNodeName,
   limitNodeName,
   quotaRoot,
   statNodeName,
@@ -138,7 +139,7 @@ export class QuotaRegistry {
   }
 
   onDelete(path: string, slashIndex: number, size: number): void {
-    if (path.startsWith("/zookeeper")) {
+    if (path.startsWith(quotaRoot)) {
       if (path.slice(slashIndex + 1) === limitNodeName)
         this.#trie.deletePath(trimQuotaPath(path.slice(0, slashIndex)));
       this.#nodePaths.delete(path);
@@ -190,7 +191,8 @@ export class QuotaRegistry {
 
   #recomputeUsage(path: string): void {
     const slot = this.#nodes.find(getStatsPath(path));
-    if (slot === noNode) return;
+    // A stats znode directly under /zookeeper/quota belongs to no subtree.
+    if (slot === noNode || path === "") return;
     let count = 0;
     let bytes = 0;
     const root = this.#nodes.find(path);
@@ -219,8 +221,4 @@ export class QuotaRegistry {
       stats: statsSlot === noNode ? null : StatsTrack.parse(this.#nodes.data.get(statsSlot)),
     };
   }
-}
-
-function isQuotaNodeName(name: string): boolean {
-  return name === limitNodeName || name === statNodeName;
 }

@@ -269,37 +269,77 @@ describe("write validation", () => {
     expect(unenforcedFixture.harness.effects.filter((effect) => effect.tag === "report")).to.deep.equal([]);
   });
 
-  it("returns MARSHALLINGERROR if the quota limits for the path are malformed", () => {
-    const { client } = createFixture();
-    client.callOk(OpCode.delete, { path: "/zookeeper/quota/full/zookeeper_stats", version: -1 });
-    for (const data of [new TextEncoder().encode("count="), null]) {
-      client.callOk(OpCode.setData, { path: "/zookeeper/quota/full/zookeeper_limits", data, version: -1 });
-      const setDataRequest = { path: "/full", data: twoByteData, version: -1 };
-      expect(client.call(OpCode.setData, setDataRequest).err).to.equal(ErrorCode.MARSHALLINGERROR);
-    }
-    const limits = new TextEncoder().encode("count=-1,bytes=-1=;byteHardLimit=1");
-    client.callOk(OpCode.setData, {
-      path: "/zookeeper/quota/full/zookeeper_limits",
-      data: limits,
-      version: -1,
+  describe("quota data", () => {
+    const limitsPath = "/zookeeper/quota/full/zookeeper_limits";
+    const statsPath = "/zookeeper/quota/full/zookeeper_stats";
+    const malformedData = new TextEncoder().encode("count=,byteHardLimit=3");
+    const restoreMarker = { type: OpCode.check, record: { path: "/zookeeper/quota", version: -1 } } as const;
+
+    it("rejects malformed quota data before it checks the version", () => {
+      const { client } = createFixture();
+      for (const path of [limitsPath, statsPath]) {
+        for (const data of [malformedData, new TextEncoder().encode("=5"), null])
+          expect(client.call(OpCode.setData, { path, data, version: 9 }).err).to.equal(
+            ErrorCode.BADARGUMENTS,
+          );
+        const createRequest = { path, data: malformedData, acl: openAcl, flags: 0 };
+        expect(client.call(OpCode.create, createRequest).err).to.equal(ErrorCode.NODEEXISTS);
+        client.callOk(OpCode.delete, { path, version: -1 });
+        expect(client.call(OpCode.create, createRequest).err).to.equal(ErrorCode.BADARGUMENTS);
+        const [result] = client.callOk(OpCode.multi, [{ type: OpCode.create, record: createRequest }]);
+        expect(result.record).to.deep.equal({ err: ErrorCode.BADARGUMENTS });
+      }
+      client.create("/plain/zookeeper_limits", malformedData);
     });
-    client.callOk(OpCode.setData, { path: "/full", data: new Uint8Array(9), version: -1 });
+
+    it("rejects a quota znode directly under /zookeeper/quota", () => {
+      const { client } = createFixture();
+      for (const path of ["/zookeeper/quota/zookeeper_limits", "/zookeeper/quota/zookeeper_stats"])
+        for (const data of [new Uint8Array(0), null])
+          expect(client.call(OpCode.create, { path, data, acl: openAcl, flags: 0 }).err).to.equal(
+            ErrorCode.BADARGUMENTS,
+          );
+    });
+
+    it("creates a quota znode with null data", () => {
+      const { client } = createFixture();
+      for (const path of [limitsPath, statsPath]) {
+        client.callOk(OpCode.delete, { path, version: -1 });
+        client.callOk(OpCode.create, { path, data: null, acl: openAcl, flags: 0 });
+      }
+      client.create("/full/more");
+    });
+
+    it("enforces the valid entries of malformed limits that a restore has written", () => {
+      const { client } = createFixture();
+      const record = { path: limitsPath, data: malformedData, version: -1 };
+      client.callOk(OpCode.multi, [{ type: OpCode.setData, record }, restoreMarker]);
+      const setDataBytes = (length: number): number =>
+        client.call(OpCode.setData, { path: "/full", data: new Uint8Array(length), version: -1 }).err;
+      expect([setDataBytes(4), setDataBytes(3)]).to.deep.equal([ErrorCode.QUOTAEXCEEDED, ErrorCode.OK]);
+    });
+
+    it("does not let a restore overwrite the usage with malformed data", () => {
+      const { client } = createFixture();
+      const record = { path: statsPath, data: malformedData, version: -1 };
+      const [result] = client.callOk(OpCode.multi, [{ type: OpCode.setData, record }, restoreMarker]);
+      expect(result.record).to.deep.equal({ err: ErrorCode.BADARGUMENTS });
+    });
   });
 
   it("returns the Stat of a new zookeeper_stats node before filling in quota usage", () => {
     const { client } = createFixture();
     const path = "/zookeeper/quota/full/zookeeper_stats";
+    const data = new TextEncoder().encode("count=0");
     client.callOk(OpCode.delete, { path, version: -1 });
-    const singleResult = client.callOk(OpCode.create2, { path, data: twoByteData, acl: openAcl, flags: 0 });
-    expect(singleResult.stat.dataLength).to.equal(twoByteData.length);
-    expect(client.callOk(OpCode.exists, { path, watch: false }).stat.dataLength).to.be.above(
-      twoByteData.length,
-    );
+    const singleResult = client.callOk(OpCode.create2, { path, data, acl: openAcl, flags: 0 });
+    expect(singleResult.stat.dataLength).to.equal(data.length);
+    expect(client.callOk(OpCode.exists, { path, watch: false }).stat.dataLength).to.be.above(data.length);
     const [, createResult] = client.callOk(OpCode.multi, [
       { type: OpCode.delete, record: { path, version: -1 } },
-      { type: OpCode.create2, record: { path, data: twoByteData, acl: openAcl, flags: 0 } },
+      { type: OpCode.create2, record: { path, data, acl: openAcl, flags: 0 } },
     ]);
-    expect(createResult.record).to.have.nested.property("stat.dataLength", twoByteData.length);
+    expect(createResult.record).to.have.nested.property("stat.dataLength", data.length);
   });
 
   it("requests that follow an in-flight setACL are checked against the new ACL", () => {

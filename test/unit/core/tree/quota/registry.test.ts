@@ -118,6 +118,26 @@ describe("QuotaRegistry", () => {
     expect(fixture.tree.findQuotaPrefix("/a/b")).to.equal(null);
   });
 
+  it("keeps a quota when a zookeeper_limits znode outside /zookeeper/quota is deleted", () => {
+    const fixture = new QuotaFixture();
+    fixture.create("/a");
+    fixture.setQuota("/a", "count=9,bytes=9");
+    // The first path is as long as /zookeeper/quota.
+    for (const path of ["/zookeeper-other", "/zookeeper-other/a", "/zookeeper-other/a/zookeeper_limits"])
+      fixture.create(path);
+    fixture.delete("/zookeeper-other/a/zookeeper_limits");
+    expect(fixture.tree.findQuotaPrefix("/a/b")).to.equal("/a");
+  });
+
+  it("ignores quota znodes directly under /zookeeper/quota", () => {
+    const fixture = new QuotaFixture();
+    fixture.setQuota("", "count=9,bytes=9");
+    expect([fixture.tree.findQuotaPrefix("/a"), fixture.readStats("")]).to.deep.equal([
+      null,
+      "count=0,bytes=0",
+    ]);
+  });
+
   it("returns the limits and usage from getQuota()", () => {
     const fixture = new QuotaFixture();
     fixture.create("/a");

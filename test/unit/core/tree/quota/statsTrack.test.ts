@@ -16,7 +16,6 @@ describe("StatsTrack", () => {
     ],
     ["count==5", "count=-1,bytes=-1", [-1n, -1n, -1n, -1n]],
     ["bytes=5=", "count=-1,bytes=5", [-1n, 5n, -1n, -1n]],
-    ["=5", "count=-1,bytes=-1=;=5", [-1n, -1n, -1n, -1n]],
     ["count=+7", "count=7,bytes=-1", [7n, -1n, -1n, -1n]],
     ["count=-7", "count=-7,bytes=-1", [-7n, -1n, -1n, -1n]],
     [
@@ -47,11 +46,13 @@ describe("StatsTrack", () => {
     });
   }
 
-  // ZooKeeper throws an exception on these inputs.
+  // ZooKeeper rejects a write of these inputs.
   const malformedCases: [text: string, printed: string][] = [
     ["count=", "count=-1,bytes=-1"],
     ["count==", "count=-1,bytes=-1"],
-    ["=", "count=-1,bytes=-1=;=-1"],
+    ["=", "count=-1,bytes=-1"],
+    ["=5", "count=-1,bytes=-1"],
+    ["count=5,count=", "count=5,bytes=-1"],
     ["a", "count=-1,bytes=-1"],
     ["a=b", "count=-1,bytes=-1"],
     ["count=--7", "count=-1,bytes=-1"],
