@@ -187,8 +187,8 @@ export class FuzzIteration {
       timeouts: server.timeouts.size - 1,
       watches: watches.watchCount,
       "watched paths": watches.data.pathCount + watches.child.pathCount,
-      // The healthy connection still counts as a watcher after its watches have fired.
-      watchers: watches.data.watcherCount + watches.child.watcherCount - 1,
+      // The tables retain the healthy connection after its watches have fired.
+      watchers: watches.data.retainedWatcherCount + watches.child.retainedWatcherCount - 1,
       "requests in process": outstanding.inProcess,
       "queued requests": outstanding.queuedCount,
       "bytes of large requests": server.largeRequests.bytes,

@@ -32,7 +32,7 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "requests/sessions/expiryQueue.ts": ["count"],
     "storage/diskStorage.ts": ["lastSnapshotZxid", "getSizes"],
     "requests/limits/connectionLimits.ts": ["dropChance"],
-    "requests/watches/watchManager.ts": ["watcherCount"],
+    "requests/watches/watchManager.ts": ["watcherCount", "retainedWatcherCount"],
     "zab/leader/learnerHandler.ts": ["unflushedPackets", "reset"],
     "zab/leader/leader.ts": ["proposalStats"],
     "zab/observerMaster.ts": ["size"],

@@ -149,11 +149,18 @@ export class WatchManager<W extends Watcher> {
     return this.#entryByPath.size;
   }
 
-  /**
-   * Number of connections with watches. As in ZooKeeper, a connection is still counted after its last watch
-   * fires, but not after the client removes its last watch.
-   */
+  /** Number of connections with watches. Takes time proportional to the number of connections. */
   get watcherCount(): number {
+    let count = 0;
+    for (const [, paths] of this.#pathsByWatcher) if (paths.size > 0) count++;
+    return count;
+  }
+
+  /**
+   * Like `watcherCount`, but includes the connections whose watches have all fired. Their empty sets are
+   * retained, because most clients set the watch again at once.
+   */
+  get retainedWatcherCount(): number {
     return this.#pathsByWatcher.size;
   }
 
@@ -314,13 +321,12 @@ export class WatchManager<W extends Watcher> {
   }
 
   /**
-   * Yields each connection with its paths, in Java map order (wchc). The path list is empty if all of the
-   * connection's watches have fired. The table can change between steps, so the output may include a
-   * connection that has since closed.
+   * Yields each connection with its paths, in Java map order (wchc). The table can change between steps, so
+   * the output may include a connection that has since closed.
    */
   *iterateByWatcher(): Generator<[watcher: W, paths: Steps<WatchPath>]> {
     for (const [watcher, paths] of Array.from(this.#pathsByWatcher))
-      yield [watcher, iterateInJavaMapOrder(paths, "HashMap", paths.peakCount)];
+      if (paths.size > 0) yield [watcher, iterateInJavaMapOrder(paths, "HashMap", paths.peakCount)];
   }
 
   #triggerExactPath<Acl>(
@@ -396,7 +402,9 @@ export class WatchManager<W extends Watcher> {
       this.#pathsByWatcher.set(watcher, watchedPaths);
     }
     watchedPaths.add(path);
-    if (watchedPaths.size > watchedPaths.peakCount) watchedPaths.peakCount = watchedPaths.size;
+    // ZooKeeper discards a connection's empty map, so the peak starts again with the first path.
+    const { size } = watchedPaths;
+    if (size === 1 || size > watchedPaths.peakCount) watchedPaths.peakCount = size;
     this.#watchCount++;
     if (this.#hooks.sessions !== null) this.#hooks.sessions.onWatchSet(watcher, path);
   }

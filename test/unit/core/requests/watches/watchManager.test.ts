@@ -103,12 +103,13 @@ describe("WatchManager", () => {
     expect(triggerWatches("/n")).to.deep.equal([]);
   });
 
-  it("counts a watcher whose watches have fired until remove() is called", () => {
+  it("omits a watcher whose last watch has fired or was removed", () => {
     manager.add("/n", watcherA, STANDARD);
     triggerWatches("/n");
-    expect([manager.watchCount, manager.pathCount, manager.watcherCount]).to.deep.equal([0, 0, 1]);
-    expect(listByWatcher(manager)).to.deep.equal([[watcherA, []]]);
+    expect([manager.watchCount, manager.pathCount, manager.watcherCount]).to.deep.equal([0, 0, 0]);
+    expect(listByWatcher(manager)).to.deep.equal([]);
     manager.add("/n", watcherA, STANDARD);
+    expect(manager.watcherCount).to.equal(1);
     manager.remove("/n", watcherA, STANDARD);
     expect(manager.watcherCount).to.equal(0);
   });
