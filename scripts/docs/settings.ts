@@ -303,11 +303,11 @@ function formatName({ name, alias }: Setting): string {
   return alias === undefined ? `\`${name}\`` : `\`${name}\` (alias \`${alias}\`)`;
 }
 
-/** Returns the label of a setting that ZooKeeper 3.9 does not have, or an empty string. */
+/** Returns the label of a setting that ZooKeeper 3.9.6 does not have, or an empty string. */
 function formatOriginLabel({ name, addedIn }: Setting): string {
   // The JVM itself reads java.security.krb5.conf, so the property also works in ZooKeeper.
   if (addedIn === undefined || name === "java.security.krb5.conf") return "";
-  return addedIn === "Zabra" ? "*Zabra only.* " : "*ZooKeeper 3.10.* ";
+  return addedIn === "Zabra" ? "*Zabra only.* " : `*${addedIn}.* `;
 }
 
 function formatTopic(
@@ -416,8 +416,8 @@ options.`,
     ),
     `A boolean is \`true\` or \`false\`, and a list is separated by commas. A secret is a string that is never logged or printed.
 An alias is a name from ZooKeeper's documentation that Zabra accepts but ZooKeeper does not read.`,
-    `Settings marked *Zabra only* do not exist in ZooKeeper, and those marked *ZooKeeper 3.10* do not exist in 3.9. Where the
-two versions have different defaults, Zabra follows 3.9. See [Differences](../differences.md) for details.`,
+    `Settings marked *Zabra only* do not exist in ZooKeeper, and those marked with a ZooKeeper version do not exist in earlier
+versions. Where the versions have different defaults, Zabra follows 3.9.6. See [Differences](../differences.md) for details.`,
     ...settingTopics.map((topic) => formatTopic(topic, defaultsWithoutFile)),
     "## Other properties",
     "Set these system properties with `-D` and the full name.",

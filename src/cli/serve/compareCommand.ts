@@ -382,11 +382,16 @@ const MAIN_CLASS_PATTERN = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeer
 /** Properties that ZooKeeper itself sets for `secureClientPort`, `ssl.crl` and `ssl.ocsp`. */
 const DERIVED_PROPERTY_PATTERN =
   /^zookeeper\.authProvider\.x509$|\.(checkRevocation|enableCRLDP|enableStatusRequestExtension)$/;
+/** Matches the JAR of ZooKeeper 3.9.7 or later. ZooKeeper 3.8.7 has no multiRead limits. */
+const MULTI_READ_LIMITS_JAR_PATTERN = /\bzookeeper-3\.(9\.([7-9]|\d\d)|10\.)[^/:]*\.jar/;
+/** The default limits of ZooKeeper 3.9.7 and later. Zabra has none by default. */
+const MULTI_READ_DEFAULTS: ReadonlyMap<SettingName, string> = new Map([
+  ["multiRead.maxOps", "1000"],
+  ["multiRead.maxResponseBytes", "67108864"],
+]);
 const APACHE_3_10_JAR_PATTERN = /\bzookeeper-3\.10\.[^/:]*\.jar/;
 /** Defaults that changed in ZooKeeper 3.10. Zabra keeps the 3.9 defaults. */
 const APACHE_3_10_DEFAULTS: ReadonlyMap<SettingName, string> = new Map([
-  ["multiRead.maxOps", "1000"],
-  ["multiRead.maxResponseBytes", "67108864"],
   ["znode.container.maxNeverUsedIntervalMs", "300000"],
   ["admin.enableServer", "false"],
   ["ssl.quorum.allowReverseDnsLookup", "false"],
@@ -430,15 +435,17 @@ export async function inspectApacheProcess(pid: string): Promise<ApacheServer> {
   else for (const { key, ...setting } of parsePositionalArgs(args)) settings.byName.set(key, setting);
   const sources = ["command line", "environment", ...jvm.startupFiles];
   // A wildcard classpath does not include the JAR's name, but the JVM keeps the JAR open.
-  const isVersion310 = [...commandLine, ...jvm.listOpenFiles()].some((text) =>
-    APACHE_3_10_JAR_PATTERN.test(text),
-  );
+  const jarCandidates = [...commandLine, ...jvm.listOpenFiles()];
+  const hasJar = (pattern: RegExp): boolean => jarCandidates.some((text) => pattern.test(text));
+  const isVersion310 = hasJar(APACHE_3_10_JAR_PATTERN);
   if (
     settings.getBoolean("admin.enableServer", !isVersion310) &&
     (await applyAdminProperties(settings, commandLine.slice(mainClassIndex).join(" "), jvm.notices))
   )
     sources.push("AdminServer");
-  if (isVersion310) applyVersion310Defaults(settings);
+  if (hasJar(MULTI_READ_LIMITS_JAR_PATTERN))
+    applyDefaults(settings, MULTI_READ_DEFAULTS, "the default since 3.9.7");
+  if (isVersion310) applyDefaults(settings, APACHE_3_10_DEFAULTS, "the 3.10 default");
   const jaasProperties = readJaasProperties(jvm, settings);
   const encoding = settings.properties.get("file.encoding")?.value;
   // With COMPAT, Java 18 and later take the charset from the locale.
@@ -479,11 +486,11 @@ function readJaasProperties(jvm: JvmProcess, settings: Settings): Map<string, st
   return usedProperties;
 }
 
-function applyVersion310Defaults(settings: Settings): void {
+function applyDefaults(settings: Settings, defaults: ReadonlyMap<SettingName, string>, origin: string): void {
   const hasQuorumTls = settings.find("ssl.quorum.keyStore.location") !== undefined;
-  for (const [name, value] of APACHE_3_10_DEFAULTS)
+  for (const [name, value] of defaults)
     if (settings.find(name) === undefined && (hasQuorumTls || !name.startsWith("ssl.")))
-      settings.properties.set(getPropertyName(getSettingSpec(name)), { value, origin: "the 3.10 default" });
+      settings.properties.set(getPropertyName(getSettingSpec(name)), { value, origin });
 }
 
 /**

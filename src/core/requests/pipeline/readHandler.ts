@@ -254,7 +254,7 @@ class ReadExecutor {
     let responseBytes = 0;
     const maxOutputLength = out.totalBytes + this.#maxMultiReadBytes;
     for (const op of ops) {
-      // DIFFERS: ZooKeeper does not limit the reply size, which can exhaust its heap.
+      // DIFFERS: This limit also applies if `multiRead.maxResponseBytes` is 0, to protect the heap.
       if (out.totalBytes > maxOutputLength) return ErrorCode.MARSHALLINGERROR;
       if (!isReadOp(op) || op.record.path === null) {
         writeMultiHeader(out, -1, true, -1);

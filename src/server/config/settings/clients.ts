@@ -166,12 +166,12 @@ export const limitSettings = {
     description:
       "Maximum total size of in-flight large requests. A request that would exceed it closes its connection.",
   },
-  // DIFFERS: Unlimited by default, as in 3.9. ZooKeeper 3.10 defaults to 1000 operations and 64 MiB.
+  // DIFFERS: Unlimited by default. Since 3.9.7, ZooKeeper defaults to 1000 operations and 64 MiB.
   "multiRead.maxOps": {
     kind: "prop",
     type: "int",
     default: 0,
-    addedIn: "ZooKeeper 3.10",
+    addedIn: "ZooKeeper 3.9.7",
     description:
       "Maximum number of operations in a `multiRead`. A longer request fails with `BADARGUMENTS`. `0` " +
       "means no limit.",
@@ -181,7 +181,7 @@ export const limitSettings = {
     type: "long",
     unit: "bytes",
     default: 0,
-    addedIn: "ZooKeeper 3.10",
+    addedIn: "ZooKeeper 3.9.7",
     description:
       "Maximum amount of data and child names that a `multiRead` returns. A larger request fails with " +
       "`BADARGUMENTS`. With `0`, only the [fixed limit](limits.md#requests) applies.",

@@ -61,8 +61,8 @@ interface CommonFields {
   readonly zooKeeperDefault?: string;
   /** A name from ZooKeeper's documentation. ZooKeeper itself ignores it, but Zabra accepts it. */
   readonly alias?: string;
-  /** Omitted for the settings of ZooKeeper 3.9, which must match test/golden/keys.tsv. */
-  readonly addedIn?: "ZooKeeper 3.10" | "Zabra";
+  /** Omitted for the settings of ZooKeeper 3.9.6, which must match test/golden/keys.tsv. */
+  readonly addedIn?: "ZooKeeper 3.9.7" | "ZooKeeper 3.10" | "Zabra";
 }
 
 export type SettingDeclaration = CommonFields & TypeAndDefault & Explanation;

@@ -396,7 +396,7 @@ export const ignoredSettings = {
     kind: "prop",
     type: "long",
     default: 5000,
-    addedIn: "ZooKeeper 3.10",
+    addedIn: "ZooKeeper 3.9.7",
     support: "ignored",
     description: "Applies to ZooKeeper's Kerberos login thread, which Zabra does not have.",
   },

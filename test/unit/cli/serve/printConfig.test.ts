@@ -96,12 +96,30 @@ describe("--check-config --compare", function () {
 
   it("reports settings whose defaults changed in ZooKeeper 3.10", async () => {
     const pid = await startFakeJvm(["-cp", "/opt/zookeeper/lib/zookeeper-3.10.0.jar"]);
-    expect(await compare(pid)).to.match(/^error: multiRead.maxOps differs: .* 1000 \(the 3.10 default\)/);
+    expect(await compare(pid)).to.match(
+      /^error: multiRead.maxOps differs: .* 1000 \(the default since 3.9.7\)/,
+    );
     const flags =
       "-Dzookeeper.multiRead.maxOps=1000 -Dzookeeper.multiRead.maxResponseBytes=67108864 " +
       "-Dznode.container.maxNeverUsedIntervalMs=300000";
     expect(await compare(pid, flags)).to.equal("");
   });
+
+  for (const version of ["3.9.7", "3.9.10"])
+    it(`reports the default multiRead limits of ZooKeeper ${version}`, async () => {
+      const pid = await startFakeJvm(["-cp", `/opt/zookeeper/lib/zookeeper-${version}.jar`]);
+      expect(await compare(pid)).to.match(
+        /^error: multiRead.maxOps differs: .* 1000 \(the default since 3.9.7\)/,
+      );
+      const flags = "-Dzookeeper.multiRead.maxOps=1000 -Dzookeeper.multiRead.maxResponseBytes=67108864";
+      expect(await compare(pid, flags)).to.equal("");
+    });
+
+  for (const version of ["3.8.7", "3.9.6"])
+    it(`assumes no multiRead limits for ZooKeeper ${version}`, async () => {
+      const pid = await startFakeJvm(["-cp", `/opt/zookeeper/lib/zookeeper-${version}.jar`]);
+      expect(await compare(pid)).to.equal("");
+    });
 
   it("requires --compare-charset if the JVM's charset cannot be determined", async () => {
     const pid = await startFakeJvm([], { LANG: "de_CH.UTF-8" }, []);
