@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { arch, availableParallelism, cpus, hostname, release, tmpdir, totalmem } from "node:os";
 import { join, relative } from "node:path";
-import { repoRoot } from "../../compat/harness/paths.ts";
+import { controlVersion, repoRoot } from "../../compat/harness/paths.ts";
 
 const sourceDirs = ["src", "protocol"];
 
@@ -27,9 +27,7 @@ export function readSetup(): Setup {
   const java = spawnSync("java", ["-version"], { encoding: "utf8" });
   const javaVersion = /version "([^"]+)"/.exec(java.stderr ?? "")?.[1];
   if (javaVersion === undefined) throw new Error("ZooKeeper needs Java; install a JDK and Maven");
-  const launcher = readFileSync(join(repoRoot, "compat/launch/apache"), "utf8");
-  const apacheVersion = process.env["APACHE_VERSION"] ?? /APACHE_VERSION:-([\d.]+)/.exec(launcher)?.[1];
-  if (apacheVersion === undefined) throw new Error("compat/launch/apache has no default; set APACHE_VERSION");
+  const apacheVersion = process.env["APACHE_VERSION"] ?? controlVersion;
   return {
     zabraVersion: JSON.parse(readFileSync(join(repoRoot, "package.json"), "utf8")).version,
     commit: `${git("log", "-1", "--format=%h")}${git("status", "--porcelain") === "" ? "" : "-dirty"}`,

@@ -1,3 +1,5 @@
+import { controlVersion } from "../harness/paths.ts";
+
 /**
  * A set of scenarios for one client library. See compat/README.md for the contract of the `suite` executable
  * that runs them.
@@ -19,7 +21,7 @@ const createJavaSuite = (version: string): Suite => ({
 });
 
 export const suites: readonly Suite[] = [
-  { name: "java", dir: "java", library: "org.apache.zookeeper:zookeeper 3.9.6" },
+  { name: "java", dir: "java", library: `org.apache.zookeeper:zookeeper ${controlVersion}` },
   { name: "curator", dir: "curator", library: "Apache Curator 5.9.0" },
   { name: "python", dir: "python", library: "kazoo 2.11.0" },
   { name: "go", dir: "go", library: "go-zookeeper/zk 1.0.4" },

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -13,3 +14,9 @@ export const tlsFixtureDir = join(repoRoot, "test/fixtures/tls/");
 export function getLauncher(name: string): string {
   return join(repoRoot, "compat/launch", name);
 }
+
+/** The ZooKeeper version that the checks compare Zabra with, unless APACHE_VERSION selects another. */
+export const controlVersion: string = readFileSync(getLauncher("apache.version"), "utf8").trim();
+
+/** The server kind that runs `controlVersion` regardless of APACHE_VERSION. */
+export const controlKind: string = `apache-${controlVersion}`;

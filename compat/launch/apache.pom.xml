@@ -5,7 +5,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <zookeeper.version>3.9.6</zookeeper.version>
+    <!-- The launcher sets zookeeper.version. -->
     <logback.version>1.3.15</logback.version>
     <jetty.version>9.4.58.v20250814</jetty.version>
     <jetty.servlet.group>org.eclipse.jetty</jetty.servlet.group>

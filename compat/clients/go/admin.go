@@ -94,7 +94,7 @@ func fourLetterWordHelpers(c *testContext) {
 func (c *testContext) srvrZxid() int64 {
 	text, err := c.harness.shared.sendCommand("srvr")
 	c.requireNoError(err)
-	match := regexp.MustCompile(`^Zookeeper version: 3\.9\.6-[0-9a-f]{40}, built on \d{4}-\d\d-\d\d \d\d:\d\d UTC
+	match := regexp.MustCompile(`^Zookeeper version: 3\.9\.\d+-[0-9a-f]{40}, built on \d{4}-\d\d-\d\d \d\d:\d\d UTC
 Latency min/avg/max: \d+/\d+\.\d+/\d+
 Received: \d+
 Sent: \d+

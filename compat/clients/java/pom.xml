@@ -5,7 +5,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <client>3.9.6</client>
+    <client>3.9.7</client>
   </properties>
   <dependencies>
     <dependency>

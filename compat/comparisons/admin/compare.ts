@@ -2,6 +2,7 @@
 // must match. Each server then restores a snapshot from the other.
 //   npx tsx compat/comparisons/admin/compare.ts
 import process from "node:process";
+import { ZOOKEEPER_VERSION } from "../../../src/core/metrics/apacheVersion.ts";
 import { parseShape, readRecordedStatuses } from "../../../test/harness/adminGolden.ts";
 import {
   sendHttpRequest,
@@ -42,9 +43,11 @@ async function openSession(server: Server, name: string): Promise<void> {
   await client.exists("/none", true);
 }
 
-/** Rewrites the version and the memory field names in a ZooKeeper 3.10 response to match 3.9. */
+/** Rewrites the version, and the memory field names of ZooKeeper 3.10, to those that Zabra reports. */
 const normalizeToVersion39 = (body: string): string =>
-  body.replaceAll('"jvm.memory.', '"os.memory.').replace(/"3\.10\.\d+-(?=[0-9a-f]{40})/, '"3.9.6-');
+  body
+    .replaceAll('"jvm.memory.', '"os.memory.')
+    .replace(/"3\.\d+\.\d+-(?=[0-9a-f]{40})/, `"${ZOOKEEPER_VERSION}-`);
 
 const formatResponse = ({ status, headers, body }: HttpResponse, ignoreOrder: boolean): string => {
   const isJson = headers["content-type"] === "application/json" && body !== "";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { readCases, saveCase } from "./cases.ts";
-import { exclusions, findDataDirExclusion, isRejectedQuotaWrite, type ExclusionName } from "./exclusions.ts";
+import { exclusions, findDataDirExclusion, type ExclusionName } from "./exclusions.ts";
 import { generateSequence } from "./generator/generate.ts";
 import type { Options } from "./options.ts";
 import { profiles } from "./profiles.ts";
@@ -66,11 +66,8 @@ export class Campaign {
 
   async run(): Promise<void> {
     const cases = this.#options.replayCases ? readCases() : [];
-    for (const { name, steps, family, keys: settings = {} } of cases) {
-      if (steps.some((step) => step.kind === "send" && step.requests.some(isRejectedQuotaWrite)))
-        this.#recordExclusion("malformed quota data");
-      else await this.#checkSequence({ name: `case ${name}`, steps, family, settings });
-    }
+    for (const { name, steps, family, keys: settings = {} } of cases)
+      await this.#checkSequence({ name: `case ${name}`, steps, family, settings });
     if (!this.#options.casesOnly) await this.#runGeneratedSequences();
     await this.#stopServers();
     this.#checkExclusions();

@@ -1,7 +1,4 @@
-import { StatsTrack } from "../../../src/core/tree/quota/statsTrack.ts";
 import type { Request } from "./steps.ts";
-
-const isQuotaDataValidated = process.env["APACHE_VERSION"]?.startsWith("3.10.") === true;
 
 /**
  * Known, intentional differences between the two servers. Each entry cites its row in
@@ -36,25 +33,15 @@ export const exclusions = {
       "closing the connection",
     minPerSequences: 500,
   },
-  "request behind a setACL": {
-    reference: "differences.md: A request that follows an in-flight setACL is checked against the new ACL",
-    reason: "ZooKeeper may nondeterministically check the request against the previous ACL",
-    minPerSequences: 500,
-  },
   "request behind a multi that breaks off": {
     reference: "differences.md: A multi that is rejected for a null ACL ID does not affect later requests",
     reason: "ZooKeeper does not roll back the operations that precede a null ACL ID until it has replied",
     minPerSequences: 2000,
   },
-  "counts that cannot be read": {
-    reference: "differences.md: Malformed counts in a `zookeeper_stats` znode are treated as absent",
-    reason: "ZooKeeper accepts the data and crashes on the next write under that quota (rare)",
-    minPerSequences: 100_000,
-  },
-  "malformed quota data": {
-    reference: "differences.md: ZooKeeper 3.9 and 3.10",
-    reason: "ZooKeeper 3.10 rejects it, while 3.9 and Zabra accept it",
-    minPerSequences: isQuotaDataValidated ? 500 : Infinity,
+  "quota znode without data": {
+    reference: "differences.md: A quota znode can be created with null data",
+    reason: "ZooKeeper rejects the request",
+    minPerSequences: 2000,
   },
   "digest of a fuzzy snapshot": {
     reference: "differences.md: The digest in a snapshot matches the zxid that is stored with it",
@@ -79,11 +66,9 @@ export type ExclusionName = keyof typeof exclusions;
  * `precedingRequests` holds the earlier requests in the same socket write.
  */
 export function findExclusion(request: Request, precedingRequests: readonly Request[]): ExclusionName | null {
-  if (precedingRequests.some(({ op }) => op === "setACL")) return "request behind a setACL";
   if (precedingRequests.some(isQuotaLimitRequest) && isUnderRoot(request))
     return "requests below a quota in one write";
-  if (hasMalformedQuotaStats(request)) return "counts that cannot be read";
-  if (isRejectedQuotaWrite(request)) return "malformed quota data";
+  if (isQuotaCreateWithoutData(request)) return "quota znode without data";
   if (precedingRequests.some(canAbortMulti)) return "request behind a multi that breaks off";
   // Until the create is applied, ZooKeeper derives the node's type from its flags and may, for example, treat
   // it as ephemeral.
@@ -99,34 +84,13 @@ function isQuotaLimitRequest(request: Request): boolean {
   return ops.some((op) => "path" in op && op.path?.endsWith("/zookeeper_limits") === true);
 }
 
-/**
- * Checks whether a request writes malformed quota stats. Creating the stats node is harmless, because its
- * data is overwritten immediately.
- */
-function hasMalformedQuotaStats(request: Request): boolean {
+function isQuotaCreateWithoutData(request: Request): boolean {
   const ops = request.op === "multi" ? request.ops : [request];
   return ops.some(
     (op) =>
-      op.op === "setData" &&
-      op.path?.endsWith("/zookeeper_stats") === true &&
-      (("frame" in op && op.frame !== undefined) ||
-        !StatsTrack.parse(op.data === null ? null : Buffer.from(op.data)).isWellFormed),
-  );
-}
-
-/** Whether the ZooKeeper version under test rejects the request because of its quota data. */
-export function isRejectedQuotaWrite(request: Request): boolean {
-  const ops = request.op === "multi" ? request.ops : [request];
-  return (
-    isQuotaDataValidated &&
-    ops.some(
-      (op) =>
-        "data" in op &&
-        "path" in op &&
-        /^\/zookeeper\/quota.*\/zookeeper_(limits|stats)$/.test(op.path ?? "") &&
-        (("frame" in op && op.frame !== undefined) ||
-          !StatsTrack.parse(op.data === null ? null : Buffer.from(op.data)).isWellFormed),
-    )
+      "flags" in op &&
+      op.data === null &&
+      /^\/zookeeper\/quota.*\/zookeeper_(limits|stats)$/.test(op.path ?? ""),
   );
 }
 

@@ -9,6 +9,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { FULL_VERSION } from "../../../src/core/metrics/apacheVersion.ts";
 import { startServer } from "../../../src/index.ts";
 import { printTotals } from "../../../test/harness/results.ts";
 import {
@@ -17,7 +18,7 @@ import {
   splitArgs,
   type ShellResult,
 } from "../../../test/harness/shellRunner.ts";
-import { getLauncher, zabraBin } from "../../harness/paths.ts";
+import { controlKind, getLauncher, zabraBin } from "../../harness/paths.ts";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const goldenFile = resolvePath("../../../test/golden/shell/answers.json");
@@ -31,7 +32,7 @@ function getClassPath(): string {
   });
   if (fetchResult.error !== undefined) throw fetchResult.error;
   const cacheDir = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
-  return `${resolvePath("quiet")}:${join(cacheDir, "zabra", "apache-3.9.6", "*")}`;
+  return `${resolvePath("quiet")}:${join(cacheDir, "zabra", controlKind, "*")}`;
 }
 
 const decodeField = (base64: string): string => Buffer.from(base64.slice(1), "base64").toString();
@@ -53,7 +54,8 @@ async function runZkCli(commonArgs: readonly string[]): Promise<ShellResult[]> {
     results.push({
       words: commands[results.length],
       code: Number(code),
-      out: decodeField(stdout),
+      // Zabra reports an earlier version than the control.
+      out: decodeField(stdout).replace(/(?<=^ZooKeeper CLI version: )3\.9\.\d+-.* UTC$/m, FULL_VERSION),
       err: decodeField(stderr),
     });
   }

@@ -6,7 +6,7 @@ import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { getLauncher } from "../../harness/paths.ts";
+import { controlVersion, getLauncher } from "../../harness/paths.ts";
 import { findShellExample } from "../manual/commands.ts";
 import { imageName } from "./buildImage.ts";
 import { eventually, getSkipReason, run, skipIfNeeded } from "./commands.ts";
@@ -14,7 +14,7 @@ import { enterPodmanNamespace, podman } from "./containerHelpers.ts";
 
 skipIfNeeded(getSkipReason("jlink", "mvn"));
 // Podman's namespace has no network, so the JARs must be in the cache by then.
-await run([getLauncher("apache"), "--fetch"], { env: { ...process.env, APACHE_VERSION: "3.9.6" } });
+await run([getLauncher("apache"), "--fetch"], { env: { ...process.env, APACHE_VERSION: controlVersion } });
 const tempDir = await enterPodmanNamespace();
 
 /** The file that the official image writes for a service without variables. */
@@ -38,7 +38,7 @@ async function buildZooKeeperImage(): Promise<string> {
   const modules = "java.se,jdk.management,jdk.unsupported";
   await run(["jlink", `--add-modules=${modules}`, `--output=${join(context, "java")}`]);
   const cacheDir = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
-  cpSync(join(cacheDir, "zabra", "apache-3.9.6"), join(context, "lib"), { recursive: true });
+  cpSync(join(cacheDir, "zabra", `apache-${controlVersion}`), join(context, "lib"), { recursive: true });
   writeFileSync(join(context, "zoo.cfg"), officialConfig);
   const command =
     "exec /opt/java/bin/java -cp '/opt/lib/*' -Xmx1000m $JVMFLAGS " +
@@ -67,7 +67,9 @@ function compare(...variables: readonly string[]): Promise<string> {
 }
 
 const serviceVariable = "JVMFLAGS=-Djute.maxbuffer=4194304";
-const whitelistVariable = "SERVER_JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=srvr";
+const remedyVariable =
+  "SERVER_JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=srvr " +
+  "-Dzookeeper.multiRead.maxOps=1000 -Dzookeeper.multiRead.maxResponseBytes=67108864";
 await podman("run", "--detach", "--name=zoo1", `--env=${serviceVariable}`, await buildZooKeeperImage());
 await eventually(() => podman("exec", "zoo1", "curl", "-fsS", "localhost:8080/commands/srvr"));
 
@@ -76,11 +78,11 @@ await check("reports the four-letter commands that only Zabra's image enables", 
 );
 
 await check("reports a variable of the service that zoo1.env lacks", () =>
-  assert.rejects(compare(whitelistVariable), /exited with 2:[^]*jute\.maxbuffer differs/),
+  assert.rejects(compare(remedyVariable), /exited with 2:[^]*jute\.maxbuffer differs/),
 );
 
 await check("finds no differences after the manual's remedy", async () => {
-  const output = await compare(serviceVariable, whitelistVariable);
+  const output = await compare(serviceVariable, remedyVariable);
   assert.match(output, /no differences in security settings or limits/);
 });
 

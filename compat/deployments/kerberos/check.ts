@@ -12,6 +12,7 @@ import { promisify } from "node:util";
 import { startServer } from "../../../src/index.ts";
 import { check as checkAny, finishAndExit } from "../../../test/harness/results.ts";
 import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { controlVersion } from "../../harness/paths.ts";
 import { startStandalone, type Server, type ServerOptions } from "../../harness/server.ts";
 import { checkNoNativeLeak } from "./memoryLeak.ts";
 import { Realm, realmName } from "./realm.ts";
@@ -95,7 +96,9 @@ async function withServer(
   }
 }
 
-const jarsDir = execFileSync(join(clientsDir, "java", "client-jars"), ["3.9.6"], { encoding: "utf8" }).trim();
+const jarsDir = execFileSync(join(clientsDir, "java", "client-jars"), [controlVersion], {
+  encoding: "utf8",
+}).trim();
 
 /** Runs the official Java client and returns its output. */
 async function runJavaClient(server: { readonly port: number }, ...args: string[]): Promise<string> {

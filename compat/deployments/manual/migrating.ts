@@ -56,7 +56,7 @@ function getBlocks(heading: string): string[] {
 }
 
 const [variablesBlock] = getBlocks("Checklist");
-const [compareBlock, addOptionsBlock] = getBlocks("Compare settings");
+const [compareBlock, addOptionsBlock, addLimitsBlock] = getBlocks("Compare settings");
 const [statusBlock, doctorBlock] = getBlocks("Migrate an ensemble");
 const hashBlock = findShellExample("docs/reference/migration.md", "openssl dgst");
 
@@ -144,13 +144,15 @@ async function writeAndVerify(member: Member): Promise<void> {
   }
 }
 
-/** Checks that the comparison reports the guide's two errors, and passes after the guide's remedy. */
+/** Checks that the comparison reports the guide's errors, and passes after the guide's remedy. */
 async function compareSettings(member: Member): Promise<void> {
   const output = await runBlock(member, compareBlock).catch(String);
   expect(output).to.include("exit code 2");
   expect(output).to.include("error: jute.maxbuffer differs: Apache ZooKeeper uses 4194304 (");
   expect(output).to.include("error: file.encoding differs: Apache ZooKeeper uses US-ASCII, but Zabra");
+  expect(output).to.include("error: multiRead.maxOps differs: Apache ZooKeeper uses 1000 (");
   await runBlock(member, addOptionsBlock);
+  await runBlock(member, addLimitsBlock);
   expect(await runBlock(member, compareBlock)).to.include("no differences in security settings or limits");
   expect(await runBlock(member, statusBlock)).to.match(/^Mode: (leader|follower)$/m);
 }

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { check } from "../../../test/harness/results.ts";
 import { HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
-import { repoRoot } from "../../harness/paths.ts";
+import { controlVersion, repoRoot } from "../../harness/paths.ts";
 import { ServerCommand } from "../../harness/serverCommand.ts";
 import { readExamples, type Example } from "./commands.ts";
 import { runScript, waitForAdminServer } from "./shell.ts";
@@ -80,7 +80,7 @@ class ExampleEnsemble {
  * Installs the ZooKeeper CLI as `zkCli.sh`. Like the real script, it reads JVM options from the environment.
  */
 function installZkCli(binDir: string): void {
-  const jarsDir = execFileSync(join(repoRoot, "compat/clients/java/client-jars"), ["3.9.6"], {
+  const jarsDir = execFileSync(join(repoRoot, "compat/clients/java/client-jars"), [controlVersion], {
     encoding: "utf8",
   }).trim();
   const javaCommand = "java -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error";

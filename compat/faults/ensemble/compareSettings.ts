@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { Ensemble } from "../../harness/ensemble.ts";
-import { tlsFixtureDir, zabraBin } from "../../harness/paths.ts";
+import { controlVersion, tlsFixtureDir, zabraBin } from "../../harness/paths.ts";
 import { allocatePort, createStandalone, type Server, type ServerOptions } from "../../harness/server.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "zabra-compare-"));
@@ -26,6 +26,14 @@ const settingNames = [
   "jute.maxbuffer",
   "maxCnxns",
   "ssl.quorum.keyStore.password",
+];
+/** The limits that ZooKeeper has by default since 3.9.7, and Zabra does not. */
+const defaultLimits = /^3\.(9\.([7-9]|\d\d)|10\.)/.test(process.env["APACHE_VERSION"] ?? controlVersion)
+  ? { "multiRead.maxOps": 1000, "multiRead.maxResponseBytes": 67_108_864 }
+  : {};
+const remedyOptions = [
+  ...Object.values(jvmOptions),
+  ...Object.entries(defaultLimits).map(([name, value]) => `-Dzookeeper.${name}=${value}`),
 ];
 writeFileSync(join(directory, "jvm.options"), `# a comment\n"${jvmOptions.argumentFile}"\n`);
 
@@ -92,13 +100,14 @@ for (const hasAdminServer of [true, false]) {
       );
       expect(reportedSettings, resultBefore.output).to.have.members([
         ...settingNames,
+        ...Object.keys(defaultLimits),
         "the memory limit",
         ...(isAsciiDefaultCharset ? ["file.encoding"] : []),
       ]);
       expect(resultBefore.output).not.to.include(password);
       writeFileSync(
         join(server.dir, "java.env"),
-        `SERVER_JVMFLAGS="-Xmx300m -Dfile.encoding=${isAsciiDefaultCharset ? "US-ASCII" : "UTF-8"} ${Object.values(jvmOptions).join(" ")}"\n`,
+        `SERVER_JVMFLAGS="-Xmx300m -Dfile.encoding=${isAsciiDefaultCharset ? "US-ASCII" : "UTF-8"} ${remedyOptions.join(" ")}"\n`,
       );
       const resultAfter = runConfigComparison(server);
       expect(resultAfter.status, resultAfter.output).to.equal(0);

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { findFreePort } from "../../../test/harness/freePorts.ts";
+import { controlKind } from "../../harness/paths.ts";
 import { startStandalone } from "../../harness/server.ts";
 import { addCleanup, assertEqual, assertTrue, createTempDir, printNote, type Check } from "./harness.ts";
 import { Observer } from "./observer.ts";
@@ -63,14 +64,14 @@ async function checkStandalone(kind: string): Promise<void> {
 }
 
 async function checkClosedPorts(...portNames: readonly ("quorumPort" | "electionPort")[]): Promise<void> {
-  const ensemble = await ProductionEnsemble.getShared({ kind: "apache-3.9.6" });
+  const ensemble = await ProductionEnsemble.getShared({ kind: controlKind });
   await Relay.open(ensemble, portNames);
   const ports = ensemble.members.flatMap((member) => portNames.map((name) => member[name]));
   await assertObserveFails(ensemble.getConnectString(relayHost), [RegExp(ports.join("|"))]);
 }
 
 async function checkQuorumPortAsClientPort(): Promise<void> {
-  const ensemble = await ProductionEnsemble.getShared({ kind: "apache-3.9.6" });
+  const ensemble = await ProductionEnsemble.getShared({ kind: controlKind });
   const { quorumPort } = await ensemble.waitForLeader();
   await assertObserveFails(`127.0.0.1:${quorumPort}`, [RegExp(`1:${quorumPort}`), /client addresses/]);
 }
@@ -87,7 +88,7 @@ async function checkUnsupportedVersion(version: string): Promise<void> {
 }
 
 async function checkNoLeader(): Promise<void> {
-  const ensemble = await ProductionEnsemble.startExclusive({ kind: "apache-3.9.6" });
+  const ensemble = await ProductionEnsemble.startExclusive({ kind: controlKind });
   const [survivor, ...otherMembers] = ensemble.members;
   for (const member of otherMembers) await member.kill();
   await survivor.waitForMode("looking");

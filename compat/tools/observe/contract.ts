@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
 import { Code, CreateFlags, openAcl, requests } from "../../../test/harness/rawClient.ts";
+import { controlKind, controlVersion } from "../../harness/paths.ts";
 import { startStandalone } from "../../harness/server.ts";
 import { createUniquePath, createZnode, openSession, WriteLoad, writeRepeatedly } from "./clients.ts";
 import {
@@ -226,7 +227,7 @@ async function checkBackup(ensemble: ProductionEnsemble): Promise<void> {
   assertTrue(snapshot !== undefined, `the backup has no snapshot: ${files.join(" ")}`);
   const dir = createTempDir("on-backup");
   cpSync(join(backupDir, dirname(snapshot)), join(dir, "data", "version-2"), { recursive: true });
-  const environment = { APACHE_VERSION: ensemble.kind.split("-")[1] ?? "3.9.6" };
+  const environment = { APACHE_VERSION: ensemble.kind.split("-")[1] ?? controlVersion };
   const apache = await startStandalone("apache", { dir, environment });
   addCleanup(() => apache.kill());
   const client = await openSession(apache.port);
@@ -322,7 +323,7 @@ async function checkTerminalOutput(ensemble: ProductionEnsemble): Promise<void> 
   );
 }
 
-const kinds = ["apache-3.9.6", "apache-3.8.4", "apache-3.6.4", "apache-3.4.14", "zabra"];
+const kinds = [controlKind, "apache-3.8.4", "apache-3.6.4", "apache-3.4.14", "zabra"];
 const allVersionChecks = {
   "serves a read-only replica of the tree": checkBasicOperation,
   "restarts from its data directory without a snapshot transfer": checkRestarts,

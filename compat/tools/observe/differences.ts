@@ -1,6 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { corruptByteSilently } from "../../../test/harness/silentCorruption.ts";
+import { controlKind } from "../../harness/paths.ts";
 import { createUniquePath, createZnode, openSession, startWriteFlood, WriteLoad } from "./clients.ts";
 import { assertEqual, assertTrue, printNote, waitUntil, type Check } from "./harness.ts";
 import { isProgressLine, Observer, sendSignal } from "./observer.ts";
@@ -180,16 +181,16 @@ const corruptionCases = {
 const hosts = ["127.0.0.11", "127.0.0.12", "127.0.0.13"];
 
 export const differenceChecks: Check[] = [
-  ...["apache-3.9.6", "apache-3.6.4", "apache-3.4.14"].flatMap((kind) =>
+  ...[controlKind, "apache-3.6.4", "apache-3.4.14"].flatMap((kind) =>
     Object.entries(corruptionCases).map(([name, run], i) => ({
       name: `difference ${kind}: detects a corrupt byte in ${name}`,
-      isInSlice: kind === "apache-3.9.6" && i === 0,
+      isInSlice: kind === controlKind && i === 0,
       run: async () => run(await ProductionEnsemble.getShared({ kind })),
     })),
   ),
   {
-    name: "difference apache-3.9.6: detects a divergent voter through --admin-servers",
-    run: () => checkDivergentVoter({ kind: "apache-3.9.6", adminServers: "perMember" }),
+    name: `difference ${controlKind}: detects a divergent voter through --admin-servers`,
+    run: () => checkDivergentVoter({ kind: controlKind, adminServers: "perMember" }),
   },
   {
     name: "difference apache-3.6.4: detects a divergent voter through the default AdminServer port",

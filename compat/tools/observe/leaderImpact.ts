@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { controlKind } from "../../harness/paths.ts";
 import { assertRejected } from "./badInput.ts";
 import { createUniquePath, writeRepeatedly } from "./clients.ts";
 import {
@@ -358,7 +359,7 @@ function createCheck(kind: string, name: string, run = faults[name]): Check {
       : undefined;
   return {
     name: `harm ${kind}: the ensemble is unaffected (observer: ${name})`,
-    isInSlice: kind === "apache-3.9.6" && name === smokeTestFault,
+    isInSlice: kind === controlKind && name === smokeTestFault,
     ...(requiredCommand === undefined ? {} : { requiredCommand }),
     async run() {
       const ensemble = await ProductionEnsemble.getShared({ kind, znodeCount });
@@ -378,8 +379,8 @@ function createDataDirChecks(kind: string): Check[] {
 }
 
 export const leaderImpactChecks: Check[] = [
-  ...Object.keys(faults).map((name) => createCheck("apache-3.9.6", name)),
-  ...createDataDirChecks("apache-3.9.6"),
+  ...Object.keys(faults).map((name) => createCheck(controlKind, name)),
+  ...createDataDirChecks(controlKind),
   ...legacyFaults.map((name) => createCheck("apache-3.4.14", name)),
   createCheck("apache-3.4.14", "restarted repeatedly", checkRestartLoop),
   ...createDataDirChecks("apache-3.4.14"),

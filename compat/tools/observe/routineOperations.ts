@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { CreateFlags, encodeAcl, requests, type RawClient } from "../../../test/harness/rawClient.ts";
 import type { Member } from "../../harness/ensemble.ts";
 import { createSeededRandom } from "../../harness/load.ts";
+import { controlKind } from "../../harness/paths.ts";
 import { reconfigureWithRetry } from "../../harness/reconfig.ts";
 import { createUniquePath, openSession, startWriteFlood, WriteLoad, writeRepeatedly } from "./clients.ts";
 import { assertEqual, printNote, waitUntil, type Check } from "./harness.ts";
@@ -266,16 +267,16 @@ async function checkSpecialPaths(kind: string, charset: string): Promise<void> {
 
 /** @param passCount Number of times that each type of event occurs. */
 export function createRoutineChecks(seed: number, passCount: number): Check[] {
-  const routineChecks = ["apache-3.9.6", "apache-3.6.4", "apache-3.4.14", "zabra"].map((kind) => ({
+  const routineChecks = [controlKind, "apache-3.6.4", "apache-3.4.14", "zabra"].map((kind) => ({
     name: `ordinary operations ${kind}: reports no false difference`,
     run: () => runRoutineOperations(kind, seed, passCount),
   }));
-  const name = "ordinary operations apache-3.9.6: tolerates incorrect digests while the leader is never idle";
+  const name = `ordinary operations ${controlKind}: tolerates incorrect digests while the leader is never idle`;
   const pathChecks = ["UTF-8", "US-ASCII"].map((charset) => ({
     name:
-      "ordinary operations apache-3.9.6: verifies root and non-ASCII path digests with " +
+      `ordinary operations ${controlKind}: verifies root and non-ASCII path digests with ` +
       `file.encoding=${charset}`,
-    run: () => checkSpecialPaths("apache-3.9.6", charset),
+    run: () => checkSpecialPaths(controlKind, charset),
   }));
-  return [...routineChecks, ...pathChecks, { name, run: () => checkUnderFlood("apache-3.9.6") }];
+  return [...routineChecks, ...pathChecks, { name, run: () => checkUnderFlood(controlKind) }];
 }

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
 import { readConfigZnode } from "../../../test/harness/reconfigure.ts";
 import type { Member } from "../../harness/ensemble.ts";
-import { tlsFixtureDir } from "../../harness/paths.ts";
+import { controlKind, tlsFixtureDir } from "../../harness/paths.ts";
 import { reconfigureWithRetry } from "../../harness/reconfig.ts";
 import type { Settings } from "../../harness/server.ts";
 import { assertObserveFails, assertRejected } from "./badInput.ts";
@@ -84,10 +84,10 @@ async function checkMembershipChanges(kind: string): Promise<void> {
 
 async function checkPicksUnusedServerId(): Promise<void> {
   const ensemble = await ProductionEnsemble.startExclusive({
-    kind: "apache-3.9.6",
+    kind: controlKind,
     settings: reconfigSettings,
   });
-  const listedObserver = await ensemble.createMember(254, "apache-3.9.6");
+  const listedObserver = await ensemble.createMember(254, controlKind);
   const pickMember = (): Member => ensemble.members[0];
   await reconfigureWithRetry(
     pickMember,
@@ -105,7 +105,7 @@ async function checkPicksUnusedServerId(): Promise<void> {
  */
 async function checkAddedAsVoter(): Promise<void> {
   const ensemble = await ProductionEnsemble.startExclusive({
-    kind: "apache-3.9.6",
+    kind: controlKind,
     settings: reconfigSettings,
   });
   const observer = await Observer.start(ensemble.getConnectString());
@@ -211,7 +211,7 @@ async function checkAfterUpgrade(): Promise<void> {
   await load.stop();
   await ensemble.kill();
   for (const member of ensemble.members) {
-    member.kind = "apache-3.9.6";
+    member.kind = controlKind;
     await member.launch();
   }
   await ensemble.waitUntilServing();
@@ -229,24 +229,24 @@ function createChecks(name: string, kinds: readonly string[], run: (kind: string
 export const settingsChecks: Check[] = [
   ...createChecks(
     "follows membership changes",
-    ["apache-3.9.6", "apache-3.6.4", "zabra"],
+    [controlKind, "apache-3.6.4", "zabra"],
     checkMembershipChanges,
   ),
-  ...createChecks("uses the highest unused server ID", ["apache-3.9.6"], checkPicksUnusedServerId),
-  ...createChecks("exits when it is added as a voter", ["apache-3.9.6"], checkAddedAsVoter),
+  ...createChecks("uses the highest unused server ID", [controlKind], checkPicksUnusedServerId),
+  ...createChecks("exits when it is added as a voter", [controlKind], checkAddedAsVoter),
   ...createChecks(
     "syncs from a follower through observerMasterPort",
-    ["apache-3.9.6", "zabra"],
+    [controlKind, "zabra"],
     checkObserverMaster,
   ),
   ...createChecks(
     "connects with quorum TLS only if it has a trusted certificate",
-    ["apache-3.9.6", "zabra"],
+    [controlKind, "zabra"],
     checkQuorumTls,
   ),
   ...createChecks(
     "connects with quorum SASL only if it has valid credentials",
-    ["apache-3.9.6", "apache-3.4.14", "zabra"],
+    [controlKind, "apache-3.4.14", "zabra"],
     checkQuorumSasl,
   ),
   ...createChecks(
@@ -254,5 +254,5 @@ export const settingsChecks: Check[] = [
     ["apache-3.4.14"],
     checkServerOption,
   ),
-  ...createChecks("observes an ensemble that was upgraded from 3.4", ["apache-3.9.6"], checkAfterUpgrade),
+  ...createChecks("observes an ensemble that was upgraded from 3.4", [controlKind], checkAfterUpgrade),
 ];

@@ -1,5 +1,6 @@
 import type { Member } from "../../harness/ensemble.ts";
 import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
+import { controlKind } from "../../harness/paths.ts";
 import { reconfigureWithRetry } from "../../harness/reconfig.ts";
 import type { Settings } from "../../harness/server.ts";
 import { addCleanup, printNote, waitUntil, type Check } from "./harness.ts";
@@ -183,19 +184,19 @@ async function checkMigrationByRestarts(kind: string): Promise<void> {
  */
 export const takeoverChecks: Check[] = [
   {
-    name: "takeover apache-3.9.6: migrates in place and rolls back",
-    run: () => checkInPlaceMigration("apache-3.9.6"),
+    name: `takeover ${controlKind}: migrates in place and rolls back`,
+    run: () => checkInPlaceMigration(controlKind),
   },
   {
     name: "takeover apache-3.8.4: migrates in place and rolls back",
     run: () => checkInPlaceMigration("apache-3.8.4"),
   },
   {
-    name: "takeover apache-3.9.6: migrates with reconfig and rolls back",
-    run: () => checkMigrationByReconfig("apache-3.9.6"),
+    name: `takeover ${controlKind}: migrates with reconfig and rolls back`,
+    run: () => checkMigrationByReconfig(controlKind),
   },
   {
-    name: "takeover apache-3.9.6: migrates with rolling restarts and rolls back",
-    run: () => checkMigrationByRestarts("apache-3.9.6"),
+    name: `takeover ${controlKind}: migrates with rolling restarts and rolls back`,
+    run: () => checkMigrationByRestarts(controlKind),
   },
 ];

@@ -1,4 +1,8 @@
-/** The Apache ZooKeeper version that this server reports. */
+/**
+ * The Apache ZooKeeper version that this server reports. It does not follow ZooKeeper's patch releases: the
+ * `zabra doctor` of released versions recognizes a Zabra server by `FULL_VERSION`, and scripts rely on the
+ * image's path /apache-zookeeper-<version>-bin.
+ */
 export const ZOOKEEPER_VERSION = "3.9.6";
 
 /**

@@ -181,23 +181,14 @@ describe("compat:diff", () => {
     expect(findExclusion(buildCreateRequest("$R/a"), [buildCreateRequest("$R/b")])).to.equal(null);
   });
 
-  it("excludes writes that would store unparsable quota statistics", () => {
-    const buildSetDataRequest = (
-      data: string | null,
-      path = "/zookeeper/quota$R/zookeeper_stats",
-    ): Request => ({
-      op: "setData",
-      path,
-      data,
-      version: -1,
-    });
-    for (const data of ["x", "count=", null])
-      expect(findExclusion(buildSetDataRequest(data), [])).to.equal("counts that cannot be read");
-    expect(findExclusion({ op: "multi", ops: [buildSetDataRequest("x")] } as Request, [])).to.equal(
-      "counts that cannot be read",
+  it("excludes the creation of a quota znode with null data", () => {
+    const findCreateExclusion = (path: string, data: string | null): unknown =>
+      findExclusion({ op: "create", path, data, acl: null, flags: 0 }, []);
+    expect(findCreateExclusion("/zookeeper/quota$R/zookeeper_stats", null)).to.equal(
+      "quota znode without data",
     );
-    expect(findExclusion(buildSetDataRequest("count=1,bytes=2"), [])).to.equal(null);
-    expect(findExclusion(buildSetDataRequest("x", "$R/zookeeper_limits"), [])).to.equal(null);
+    expect(findCreateExclusion("/zookeeper/quota$R/zookeeper_stats", "x")).to.equal(null);
+    expect(findCreateExclusion("$R/zookeeper_limits", null)).to.equal(null);
   });
 
   it("tolerates a digest warning only if a known ZooKeeper bug explains it", () => {

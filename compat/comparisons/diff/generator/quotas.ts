@@ -40,6 +40,7 @@ function changeQuota(sequence: Sequence, conn: ModelConn, path: string): void {
   const statsPath = path.replace("_limits", "_stats");
   const requests = pick<() => Request[]>(random, [
     () => [{ op: "setData", path, data: pick(random, limitValues), version: -1 }],
+    () => [{ op: "setData", path: statsPath, data: pick(random, [null, "count=", "=5"]), version: -1 }],
     () => [{ op: "delete", path, version: -1 }],
     () => [{ op: "getData", path: statsPath, watch: random.chance(0.3) }],
     () => [{ op: "getData", path: statsPath, watch: false }],
