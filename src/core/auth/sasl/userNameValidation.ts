@@ -9,8 +9,8 @@ export function isKerberosName(name: string): boolean {
 /**
  * Returns the ID of an authenticated user, or null if ZooKeeper's callback handler would throw on the name.
  *
- * DIFFERS: the authorization ID that the client requests is ignored. ZooKeeper 3.9 grants any requested ID to
- * a user whose name has a realm, and 3.10 rejects a request for another user's ID.
+ * DIFFERS: the authorization ID that the client requests is ignored. ZooKeeper rejects a request for another
+ * user's ID. Before 3.9.7, it grants any requested ID to a user whose name has a realm.
  */
 export function getAuthorizedName(name: string): string | null {
   return isKerberosName(name) ? name : null;
