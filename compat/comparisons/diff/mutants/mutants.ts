@@ -102,11 +102,11 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: "src/core/requests/writes/prepareMulti.ts",
-        find: "const result = prepareOp(context, request, op);",
+        find: "const result = prepareOp(context, request, op, isRestore);",
         // The `super` scheme has no auth provider, so this ID bypasses ACL checks but is not stored when an
         // `auth` ACL entry is expanded.
         replace: `const authIds = [...request.authIds, { scheme: "super", id: "" }];
-    const result = prepareOp(context, txns.length === 1 ? { ...request, authIds } : request, op);`,
+    const result = prepareOp(context, txns.length === 1 ? { ...request, authIds } : request, op, isRestore);`,
       },
     ],
   },
