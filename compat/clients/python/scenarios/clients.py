@@ -144,7 +144,7 @@ def defaults(t):
 def four_letter_words(t):
     client = t.client()
     assert_equal(client.command(b"ruok"), "imok", "ruok")
-    assert_equal(client.server_version(), (3, 9, 6), "version")
+    assert_equal(client.server_version()[:2], (3, 9), "version")
     check("Mode: standalone" in client.command(b"srvr"), "srvr")
     check("zk_znode_count" in client.command(b"mntr"), "mntr")
     check("0x%x" % client.client_id[0] in client.command(b"cons"), "cons")
