@@ -58,7 +58,7 @@ jobs:
           read -ra checks <<<"$CHECKS"
           sudo chown -R root .
           sudo --preserve-env env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" HOME=/root .ci/run "${checks[@]}"
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: logs-${{ strategy.job-index }}
