@@ -7,7 +7,7 @@ declare const WebAssembly: { Memory: MemoryConstructor };
  * Pools WebAssembly memories across runs. Each server start allocates 8 MB of WebAssembly memory for its log.
  * Without pooling, freeing that memory takes a full garbage collection, which also discards compiled code.
  *
- * This patches the global `WebAssembly.Memory`, so only the command-line scripts use it. Call the returned
+ * This patches the global `WebAssembly.Memory`, so a test must restore it afterward. Call the returned
  * function between runs to release all memories to the pool.
  */
 export function installMemoryPool(): () => void {
