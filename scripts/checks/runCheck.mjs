@@ -67,14 +67,11 @@ async function stopProcessGroup(pid) {
  * @returns {Promise<string | undefined>}
  */
 async function runCommand({ command, limitMinutes }, { logFile, env, hasLowPriority, signal }) {
-  // With Linux's automatic grouping, a process's own priority only counts within its session.
-  const prefix = hasLowPriority ? "{ renice -n 10 -p $$; echo 10 >/proc/self/autogroup; } &>/dev/null; " : "";
+  // Linux may schedule each session as one group, so the new session's group needs the priority too.
+  const script = `{ nice >/proc/self/autogroup; } 2>/dev/null; ${command}`;
   const fd = openSync(logFile, "a");
-  const child = spawn("bash", ["-c", `${prefix}${command}`], {
-    env,
-    detached: true,
-    stdio: ["ignore", fd, fd],
-  });
+  const args = ["-n", hasLowPriority ? "10" : "0", "bash", "-c", script];
+  const child = spawn("nice", args, { env, detached: true, stdio: ["ignore", fd, fd] });
   closeSync(fd);
   const exited = once(child, "exit").then(([code, signalName]) =>
     code === 0 ? undefined : `the command ended with ${signalName ?? `exit code ${code}`}`,

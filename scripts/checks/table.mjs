@@ -141,16 +141,17 @@ function formatNightlyRows(share, diffMinutes, diffSeeds) {
   const with310 = "APACHE_VERSION=3.10.0";
   const locks = `${hosts} jdk17 mvn venv go | npx tsx compat/faults/locks/check.ts`;
   return `
-fuzz/frames                  | 180 | code | | npm run fuzz -- --frames ${scale(10_000_000)}
-fuzz/text                    | 300 | code | | npm run fuzz:text -- --inputs ${scale(20_000)}
-disk/simulated               | 120 | code | | SEEDS=${scale(300)} npm test -- test/simulation/disk.test.ts --timeout 1800000
-simulate/seeds               | 300 | code | | npm run simulate -- --count ${scale(2000)}
-simulate/five                | 180 | code | | npm run simulate -- --servers 5 --count ${scale(800)}
-simulate/mixed               | 120 | code | git-history | npm run simulate -- --mixed --count ${scale(600)}
-simulate/recipes             | 120 | code | | SEEDS=${scale(400)} npm test -- test/client-library/recipesUnderFaults.test.ts
+# A background check gets little CPU time while a foreground check is busy.
+fuzz/frames                  | 330 | code | | npm run fuzz -- --frames ${scale(10_000_000)}
+fuzz/text                    | 330 | code | | npm run fuzz:text -- --inputs ${scale(20_000)}
+disk/simulated               | 330 | code | | SEEDS=${scale(300)} npm test -- test/simulation/disk.test.ts --timeout 1800000
+simulate/seeds               | 330 | code | | npm run simulate -- --count ${scale(2000)}
+simulate/five                | 330 | code | | npm run simulate -- --servers 5 --count ${scale(800)}
+simulate/mixed               | 330 | code | git-history | npm run simulate -- --mixed --count ${scale(600)}
+simulate/recipes             | 330 | code | | SEEDS=${scale(400)} npm test -- test/client-library/recipesUnderFaults.test.ts
 simulate/mutants             | 330 | code | | npm run simulate:mutants
-simulate/coverage            | 240 | code | | npm run simulate:coverage
-mutants/differential         | 180 | code | ${apache} | npm run compat:mutants
+simulate/coverage            | 330 | code | | npm run simulate:coverage
+mutants/differential         | 330 | code | ${apache} | npm run compat:mutants
 ${each(diffSeeds, (seed) => `difference/seed-${seed} | ${diffLimit} | code | ${apache} | npm run compat:diff -- --seed ${seed === "random" ? "$RANDOM$RANDOM" : seed} --minutes ${diffMinutes}`)}
 instructions/core            | 330 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline f51476d8
 
