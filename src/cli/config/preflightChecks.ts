@@ -1,5 +1,6 @@
 import { accessSync, constants, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { checkCanLockDirectories } from "../../node/abstractSockets.ts";
 import { checkIdentityTrustStore } from "../../server/admin/certificateAuth.ts";
 import {
   getAdminClaims,
@@ -28,6 +29,7 @@ import { checkVolumes } from "../scaling/copiedVolumes.ts";
  * using the ports, and writes nothing.
  */
 export async function runPreflightChecks(config: ServerConfig): Promise<readonly Notice[]> {
+  if (!config.disk.memoryOnly) checkCanLockDirectories();
   checkVolumes(config, process.env);
   const warnings = [...(await checkQuorumTls(config)), ...(await checkPortConflicts(config))];
   if (isTlsEnabled(config)) warnings.push(...(await openClientStores(config)).warnings);

@@ -16,6 +16,7 @@ import { readdir } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { hostname } from "node:os";
 import { basename, dirname, join, resolve as resolvePath } from "node:path";
+import { checkCanLockDirectories, hasBrokenAbstractSockets } from "../../node/abstractSockets.ts";
 import { delay } from "../../node/realTime.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -292,6 +293,7 @@ function listenOnLocalSocket(path: string, getResponse: () => string): Promise<S
  * owner sent nothing, or "silent" on timeout.
  */
 async function queryLocalSocket(path: string): Promise<string | null> {
+  if (path.startsWith("\0") && hasBrokenAbstractSockets()) return null;
   for (let attempt = 1; ; attempt++) {
     const response = await queryOnce(path);
     if (response !== "" || attempt === maxQueryAttempts) return response;
@@ -343,7 +345,7 @@ export class DirectoryLock {
    * created in a directory.
    */
   static async acquire(paths: readonly string[], warn: (message: string) => void): Promise<DirectoryLock> {
-    checkNodeVersion();
+    checkCanLockDirectories();
     const lock = new DirectoryLock();
     try {
       const lockedDirIds = new Set<string>();
@@ -462,20 +464,6 @@ export class DirectoryLock {
     for (const server of this.#namedSockets.splice(0)) server.close();
     for (const { fd } of this.#dirs.splice(0)) if (fd !== null) closeSync(fd);
   }
-}
-
-/**
- * Throws if Node cannot listen on the lock's abstract sockets. Before 20.8, Node either rejects their names
- * or truncates them all to the same name.
- */
-function checkNodeVersion(): void {
-  const { node } = process.versions;
-  if (process.platform !== "linux" || !/^20\.[0-7]\./.test(node)) return;
-  throw new ZabraError(
-    `Zabra requires Node 20.8 or later to use a data directory, but found Node ${node}`,
-    "upgrade Node",
-    { code: "FAILED" },
-  );
 }
 
 /** Identifies the directory that a path resolves to. */

@@ -325,14 +325,16 @@ describe("runPreflightChecks", function () {
     }
     return lines;
   }
-});
 
-/**
- * The settings that `generateConfig` picks from at random. Excludes the settings that `generateConfig` sets
- * explicitly. Also excludes preAllocSize, which could create a multi-gigabyte log file.
- */
-const candidateSettings = SETTING_SPECS.filter(
-  ({ name, addedIn }) =>
-    addedIn === undefined &&
-    !/^(dataDir|server\.N|group|weight|clientPort|electionPortBindRetry|preAllocSize)/.test(name),
-);
+  it("reports a Node version that cannot lock the data directory", async function () {
+    skipUnless(this, "linux");
+    const file = join(dir, "old-node.cfg");
+    writeFileSync(file, `dataDir=${dir}\nclientPort=0\n`);
+    const { config } = loadConfig({ file });
+    const { node } = process.versions;
+    Object.defineProperty(process.versions, "node", { value: "20.7.0" });
+    const error: unknown = await runPreflightChecks(config).catch((thrown: unknown) => thrown);
+    Object.defineProperty(process.versions, "node", { value: node });
+    expect(String(error)).to.include("requires Node 20.8 or later");
+  });
+});
