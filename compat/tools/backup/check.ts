@@ -129,6 +129,36 @@ async function checkBackupAndRestore(sourceImpl: string, targetImpl: string): Pr
   }
 }
 
+/** Imports quota znodes that older servers accept into a ZooKeeper server that rejects them. */
+async function checkMalformedQuotas(): Promise<void> {
+  const { connectString } = await startServer("apache", "malformed-quotas", settings);
+  const file = join(runDir, "malformed-quotas.jsonl");
+  const formatLines = (dataByPath: Record<string, string | null>): string[] =>
+    Object.entries(dataByPath).map(([path, data]) => JSON.stringify({ path, data }));
+  const [limitsOfA, limitsOfB] = ["a", "b"].map((name) => `/zookeeper/quota/${name}/zookeeper_limits`);
+  const stored = { "/a": "1", "/b": "2", [limitsOfA]: "count=ten,bytes=5", [limitsOfB]: null };
+  await writeFile(
+    file,
+    formatLines({ ...stored, "/zookeeper/quota/zookeeper_limits": "count=5" }).join("\n"),
+  );
+  const expected = formatLines({
+    ...stored,
+    [limitsOfA]: "count=-1,bytes=5",
+    [limitsOfB]: "count=-1,bytes=-1",
+  });
+  // The second import finds the znodes, and tries to change their data.
+  for (let i = 0; i < 2; i++) {
+    const { stderr } = await runZabra("import", file, "--yes", "--server", connectString);
+    if (!stderr.includes("warning: the server rejects the invalid quota znode")) throw new Error(stderr);
+    const lines = (await runZabra("export", "--server", connectString)).stdout.split("\n");
+    expectEqual(
+      lines.filter((line) => /"\/[ab]"|zookeeper_limits/.test(line)),
+      expected,
+      "export",
+    );
+  }
+}
+
 /**
  * Checks that copies of a running server's data directories, taken while clients write, allow recovery to any
  * point in time.
@@ -305,6 +335,7 @@ async function checkStartFromBackup(): Promise<void> {
 }
 
 const checks: Readonly<Record<string, () => Promise<void>>> = {
+  "imports malformed quotas into ZooKeeper": checkMalformedQuotas,
   "restores a ZooKeeper backup into Zabra": () => checkBackupAndRestore("apache", "zabra"),
   "restores a Zabra backup into ZooKeeper": () => checkBackupAndRestore("zabra", "apache"),
   "supports point-in-time recovery from a backup of a running ZooKeeper server": () =>

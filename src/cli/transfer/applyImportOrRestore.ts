@@ -24,6 +24,7 @@ import { getParentPath } from "../../util/znodePaths.ts";
 import { promptForConfirmation } from "../terminal/confirmationPrompt.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { formatRestrictedAclWarning, planInterimAcls, type AclChange } from "./interimAcls.ts";
+import { correctQuotaData, formatQuotaWarning, isQuotaDataRejected } from "./malformedQuotas.ts";
 import { createRequestSender, explainServerError, isSuperUser } from "./readServerTree.ts";
 
 /** Maximum number of transactions in flight. The server executes them in order. */
@@ -148,7 +149,10 @@ export async function reconcile(
   const readCurrentZnodes = (abortMessage: string): Promise<ZnodeSource> =>
     explainAbort(options.readTree(), abortMessage).then(createZnodeSource);
   let currentZnodes = await readCurrentZnodes(unchangedMessage);
-  const computeChanges = () => diffTrees(desiredZnodes, currentZnodes);
+  let shouldCorrectQuotas = false;
+  const adaptToServer = (changes: Iterable<Change>): Iterable<Change> =>
+    shouldCorrectQuotas ? correctQuotaData(changes) : changes;
+  const computeChanges = () => adaptToServer(diffTrees(desiredZnodes, currentZnodes));
   const summarize = (changes: Iterable<Change>, abortMessage: string): Promise<ChangeSummary> =>
     explainAbort(
       withProgress("comparing znodes", () => ChangeSummary.from(changes, signal)),
@@ -176,7 +180,7 @@ export async function reconcile(
     for (let attempt = 1; !summary.isEmpty; attempt++) {
       const changesToApply =
         quotaHeadroomState === "needed"
-          ? planHeadroomChanges(desiredZnodes, currentZnodes)
+          ? adaptToServer(planHeadroomChanges(desiredZnodes, currentZnodes))
           : (summary.cachedChanges ?? computeChanges());
       try {
         const interimAcls = await planInterimAcls(zk, summary.aclsToRestrict, currentZnodes);
@@ -189,12 +193,12 @@ export async function reconcile(
       } catch (error) {
         if (signal.aborted) throw new ZabraError(interruptedMessage, "", { code: "FAILED" });
         const isQuotaExceeded = error instanceof ZooKeeperError && error.code === ErrorCode.QUOTAEXCEEDED;
-        print(
-          getRetryReason(
-            error,
-            attempt === maxPlanAttempts || (isQuotaExceeded && quotaHeadroomState !== "enough"),
-          ),
-        );
+        const isLastAttempt =
+          attempt >= maxPlanAttempts || (isQuotaExceeded && quotaHeadroomState !== "enough");
+        if (!shouldCorrectQuotas && isQuotaDataRejected(error)) {
+          shouldCorrectQuotas = true;
+          print(formatQuotaWarning(error));
+        } else print(getRetryReason(error, isLastAttempt));
         if (isQuotaExceeded) quotaHeadroomState = "needed";
       }
       confirmedChanges.add(summary);
