@@ -44,7 +44,8 @@ function selectChecks(table, ownChecks, selectors) {
     const escaped = selector.replace(/[.+^${}()|[\]\\]/g, "\\$&");
     const pattern = new RegExp(`^${escaped.replaceAll("*", ".*").replaceAll("?", ".")}$`);
     const matches = ownChecks.filter(({ group, name }) => group === selector || pattern.test(name));
-    if (matches.length === 0) matches.push(...table.filter(({ name }) => name === selector));
+    if (matches.length === 0)
+      matches.push(...table.filter(({ group, name }) => name === selector || group === selector));
     if (matches.length === 0) throw new UserError(`no check or group is named '${selector}'; see --list`);
     return matches;
   });

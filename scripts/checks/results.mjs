@@ -3,7 +3,7 @@
 // The results are in the user's cache directory, so all clones on a machine share them.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, lstatSync, mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { listChecks } from "./table.mjs";
@@ -14,6 +14,7 @@ import { listChecks } from "./table.mjs";
  * @typedef {object} Inputs The committed files that a check reads.
  * @property {string} commit
  * @property {string} hash Equal for two commits if the check reads the same files in both.
+ * @property {string[]} paths
  *
  * @typedef {object} Outcome
  * @property {number} passed
@@ -22,17 +23,18 @@ import { listChecks } from "./table.mjs";
  * @property {number} seconds
  * @property {string} logFile Exists only after a failure.
  *
- * @typedef {Inputs & Outcome & { name: string, command: string, size: string }} Result `size` lists the
+ * @typedef {Omit<Inputs, "paths"> & Outcome & { name: string, command: string, size: string }} Result `size` lists the
  *   variables that changed the command, such as "SHARE=10", and is empty for the full check.
  */
 
 const resultsFile = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "zabra", "checks.jsonl");
+const states = /** @type {const} */ (["passed", "passed in part", "failed", "not run"]);
 const documentationPattern = /^(?:docs|spec)\/|\.md$/;
 
 /** Variables that make checks test something other than what the table says. */
 const overridingVariables = (
-  "APACHE_PROPS APACHE_VERSION ENSEMBLE FIRST_SEED JAVA_CLIENT REWRITE SEED SEEDS SINGLE_FILE ZABRA " +
-  "ZABRA_PROGRAM ZK_JAVA_PROPS ZK_LAUNCH ZK_PROPS"
+  "APACHE_JVM APACHE_PROPS APACHE_VERSION ENSEMBLE FIRST_SEED JAVA_CLIENT MOCHA_OPTIONS REWRITE SEED SEEDS " +
+  "SINGLE_FILE ZABRA ZABRA_PROGRAM ZK_JAVA_PROPS ZK_LAUNCH ZK_PROPS"
 ).split(" ");
 
 /**
@@ -43,7 +45,7 @@ const overridingVariables = (
  * @param {boolean} readsDocs
  * @returns {Inputs | string}
  */
-export function readInputs(root, readsDocs) {
+function readInputs(root, readsDocs) {
   const [head, tree, changes] = [
     ["rev-parse", "HEAD"],
     ["ls-tree", "-rz", "HEAD"],
@@ -64,23 +66,22 @@ export function readInputs(root, readsDocs) {
   if (changedPath !== undefined) return `${changedPath} is not committed`;
   const variable = overridingVariables.find((name) => process.env[name]);
   if (variable !== undefined) return `the variable ${variable} is set`;
-  const entries = tree.filter((entry) => isRead(entry.slice(entry.indexOf("\t") + 1)));
-  return { commit: head[0].trim(), hash: createHash("sha256").update(entries.join("\0")).digest("hex") };
+  /** @type {(entry: string) => string} */
+  const getPath = (entry) => entry.slice(entry.indexOf("\t") + 1);
+  const entries = tree.filter((entry) => isRead(getPath(entry)));
+  const hash = createHash("sha256").update(entries.join("\0")).digest("hex");
+  return { commit: head[0].trim(), hash, paths: entries.map(getPath) };
 }
 
 /**
- * @param {Check} check
- * @param {Inputs} inputs
- * @param {Outcome} outcome
- * @returns {void}
+ * Returns whether a run has tested at least as much as `command` does.
+ *
+ * @param {Result} result
+ * @param {string} command
+ * @returns {boolean}
  */
-export function saveResult({ name, command }, inputs, outcome) {
-  const isFull = listChecks().some((check) => check.name === name && check.command === command);
-  const variables = ["SHARE", "DIFF_MINUTES"].filter((variable) => process.env[variable]);
-  const size = isFull ? "" : variables.map((variable) => `${variable}=${process.env[variable]}`).join(" ");
-  mkdirSync(dirname(resultsFile), { recursive: true });
-  // The leading line break ends a line that a crash has left incomplete.
-  appendFileSync(resultsFile, `\n${JSON.stringify({ name, command, size, ...inputs, ...outcome })}`);
+function isAsLargeAs(result, command) {
+  return result.size === "" || result.command === command;
 }
 
 /** The saved results that apply to a checkout. */
@@ -89,6 +90,9 @@ export class SavedResults {
   #results;
   #codeInputs;
   #allInputs;
+  #root;
+  /** The modification time of each input when this object was created. */
+  #mtimeByPath;
 
   /** @param {string} root */
   constructor(root) {
@@ -102,6 +106,39 @@ export class SavedResults {
     });
     this.#codeInputs = readInputs(root, false);
     this.#allInputs = readInputs(root, true);
+    this.#root = root;
+    const paths = [this.#codeInputs, this.#allInputs].flatMap((inputs) =>
+      typeof inputs === "string" ? [] : inputs.paths,
+    );
+    this.#mtimeByPath = new Map(paths.map((path) => [path, this.#readMtime(path)]));
+  }
+
+  /** @param {string} path */
+  #readMtime(path) {
+    return lstatSync(join(this.#root, path), { throwIfNoEntry: false })?.mtimeMs;
+  }
+
+  /**
+   * Saves a result if the check's inputs were committed. Throws if one of them has been written since this
+   * object was created. Even if that change was reverted, the program may have been built from it.
+   *
+   * @param {Check} check
+   * @param {Outcome} outcome
+   * @returns {void}
+   */
+  save(check, outcome) {
+    const inputs = this.getInputs(check);
+    if (typeof inputs === "string") return;
+    const { paths, commit, hash } = inputs;
+    const changedPath = paths.find((path) => this.#readMtime(path) !== this.#mtimeByPath.get(path));
+    if (changedPath !== undefined) throw new Error(`${changedPath} has been changed during the run`);
+    const { name, command } = check;
+    const isFull = listChecks().some((fullCheck) => fullCheck.name === name && fullCheck.command === command);
+    const variables = ["SHARE", "DIFF_MINUTES"].filter((variable) => process.env[variable]);
+    const size = isFull ? "" : variables.map((variable) => `${variable}=${process.env[variable]}`).join(" ");
+    mkdirSync(dirname(resultsFile), { recursive: true });
+    // The leading line break ends a line that a crash has left incomplete.
+    appendFileSync(resultsFile, `\n${JSON.stringify({ name, command, size, commit, hash, ...outcome })}`);
   }
 
   /**
@@ -115,63 +152,76 @@ export class SavedResults {
   }
 
   /**
-   * Returns the check's failures, and the passes since its last failure, oldest first.
+   * Returns the check's failures, the last failure that no run of that size has passed since, and the passes
+   * since the last failure, oldest first.
    *
    * @param {Check} check
-   * @returns {{ failures: Result[], passes: Result[] }}
+   * @returns {{ failures: Result[], openFailure: Result | undefined, passes: Result[] }}
    */
   #find(check) {
     const inputs = this.getInputs(check);
     const results = this.#results.filter(
       ({ name, hash }) => name === check.name && typeof inputs !== "string" && hash === inputs.hash,
     );
-    const lastFailureIndex = results.findLastIndex(({ failed }) => failed > 0);
+    const failures = results.filter(({ failed }) => failed > 0);
+    const openFailure = failures.findLast((failure) =>
+      results
+        .slice(results.indexOf(failure))
+        .every((result) => result.failed > 0 || !isAsLargeAs(result, failure.command)),
+    );
     return {
-      failures: results.filter(({ failed }) => failed > 0),
-      passes: results.slice(lastFailureIndex + 1),
+      failures,
+      openFailure,
+      passes: results.slice(results.findLastIndex(({ failed }) => failed > 0) + 1),
     };
   }
 
   /**
-   * Returns a pass of the full check, or of the same command.
+   * Returns a pass of the full check or of the same command, in which no part was skipped.
    *
    * @param {Check} check
    * @returns {Result | undefined}
    */
   findPass(check) {
-    return this.#find(check).passes.findLast(({ size, command }) => size === "" || command === check.command);
+    return this.#find(check).passes.findLast(
+      (pass) => isAsLargeAs(pass, check.command) && pass.skippedParts.length === 0,
+    );
   }
 
   /**
-   * Lists the checks that have passed, failed and not run.
+   * @param {Check} check
+   * @returns {{ state: (typeof states)[number], notes: string[] }}
+   */
+  #getStatus(check) {
+    const { failures, openFailure, passes } = this.#find(check);
+    if (openFailure !== undefined) return { state: "failed", notes: [openFailure.logFile] };
+    const notes = failures.length === 0 ? [] : [`earlier failures: ${failures.length}`];
+    if (this.findPass(check) !== undefined) return { state: "passed", notes };
+    const pass = passes.at(-1);
+    if (pass === undefined) return { state: "not run", notes };
+    const skips = pass.skippedParts.map((part) => `skipped ${part}`);
+    return { state: "passed in part", notes: [pass.size, ...skips, ...notes].filter(Boolean) };
+  }
+
+  /**
+   * Lists the checks that have passed, passed in part, failed and not run.
    *
    * @param {readonly Check[]} checks
    * @returns {{ text: string, hasAllPassed: boolean }}
    */
   formatStatus(checks) {
-    /** @type {Record<"passed" | "failed" | "not run", string[]>} */
-    const entries = { passed: [], failed: [], "not run": [] };
-    for (const check of checks) {
-      const { failures, passes } = this.#find(check);
-      const pass = this.findPass(check) ?? passes.at(-1);
-      if (pass !== undefined) {
-        const notes = [
-          pass.size === "" ? [] : `with ${pass.size}`,
-          pass.skippedParts.length === 0 ? [] : `skipped parts: ${pass.skippedParts.length}`,
-          failures.length === 0 ? [] : `earlier failures: ${failures.length}`,
-        ].flat();
-        entries.passed.push(notes.length === 0 ? check.name : `${check.name} (${notes.join(", ")})`);
-      } else if (failures.length > 0) entries.failed.push(`${check.name} (${failures.at(-1)?.logFile})`);
-      else entries["not run"].push(check.name);
+    const statuses = checks.map((check) => ({ name: check.name, ...this.#getStatus(check) }));
+    const lines = [this.#formatHeading()];
+    const counts = [];
+    for (const state of states) {
+      const entries = statuses
+        .filter((status) => status.state === state)
+        .map(({ name, notes }) => (notes.length === 0 ? name : `${name} (${notes.join("; ")})`));
+      if (entries.length > 0) lines.push(...wrap(state, entries));
+      counts.push(`${entries.length} ${state}`);
     }
-    const lines = [
-      this.#formatHeading(),
-      ...Object.entries(entries).flatMap(([state, names]) => (names.length === 0 ? [] : wrap(state, names))),
-      `checks: ${Object.entries(entries)
-        .map(([state, names]) => `${names.length} ${state}`)
-        .join(", ")}`,
-    ];
-    return { text: `${lines.join("\n")}\n`, hasAllPassed: entries.passed.length === checks.length };
+    lines.push(`checks: ${counts.join(", ")}`);
+    return { text: `${lines.join("\n")}\n`, hasAllPassed: statuses.every(({ state }) => state === "passed") };
   }
 
   #formatHeading() {

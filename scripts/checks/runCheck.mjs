@@ -67,11 +67,17 @@ async function stopProcessGroup(pid) {
  * @returns {Promise<string | undefined>}
  */
 async function runCommand({ command, limitMinutes }, { logFile, env, hasLowPriority, signal }) {
+  // Its input ends if this process is killed, and the check must then not run on without a time limit.
+  const watchdog = spawn("bash", ["-c", "read pid; read; kill -KILL -- -$pid"], {
+    detached: true,
+    stdio: ["pipe", "ignore", "ignore"],
+  });
   // Linux may schedule each session as one group, so the new session's group needs the priority too.
   const script = `{ nice >/proc/self/autogroup; } 2>/dev/null; ${command}`;
   const fd = openSync(logFile, "a");
   const args = ["-n", hasLowPriority ? "10" : "0", "bash", "-c", script];
   const child = spawn("nice", args, { env, detached: true, stdio: ["ignore", fd, fd] });
+  watchdog.stdin.write(`${child.pid}\n`);
   closeSync(fd);
   const exited = once(child, "exit").then(([code, signalName]) =>
     code === 0 ? undefined : `the command ended with ${signalName ?? `exit code ${code}`}`,
@@ -87,6 +93,7 @@ async function runCommand({ command, limitMinutes }, { logFile, env, hasLowPrior
   signal.removeEventListener("abort", onAbort);
   timer.abort();
   if (child.pid !== undefined) await stopProcessGroup(child.pid);
+  watchdog.kill("SIGKILL");
   return problem;
 }
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { formatBuildVersion, readRevision } from "../buildVersion.mjs";
 import { UserError } from "../commands.mjs";
-import { readInputs, SavedResults, saveResult } from "./results.mjs";
+import { SavedResults } from "./results.mjs";
 import { findMissingFile, runCheck } from "./runCheck.mjs";
 import { findMissingTool, installTools } from "./tools.mjs";
 
@@ -162,13 +162,8 @@ export class Runner {
    * @returns {void}
    */
   #save(check, outcome) {
-    const inputs = this.#savedResults.getInputs(check);
-    if (typeof inputs === "string") return;
     try {
-      const currentInputs = readInputs(this.#root, check.readsDocs);
-      if (typeof currentInputs === "string") throw new Error(currentInputs);
-      if (currentInputs.hash !== inputs.hash) throw new Error("the checkout has changed during the run");
-      saveResult(check, inputs, outcome);
+      this.#savedResults.save(check, outcome);
     } catch (error) {
       print(`warning: the result of ${check.name} is not saved: ${/** @type {Error} */ (error).message}`);
     }

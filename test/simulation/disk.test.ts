@@ -35,11 +35,10 @@ describe("storage crash simulation", function () {
     }
   });
 
-  it("exercises crashes, snapshots, purges, torn writes and I/O faults across the seeds", function () {
-    if (seedCount < 10) {
-      process.stdout.write(`skipped: ${seedCount} seeds are too few for meaningful statistics\n`);
-      this.skip();
-    }
-    for (const [name, count] of Object.entries(totals)) expect(count, name).to.be.greaterThan(seedCount / 10);
-  });
+  // Fewer seeds give no meaningful statistics. .ci/run also runs this file with more.
+  if (seedCount >= 10)
+    it("exercises crashes, snapshots, purges, torn writes and I/O faults across the seeds", () => {
+      for (const [name, count] of Object.entries(totals))
+        expect(count, name).to.be.greaterThan(seedCount / 10);
+    });
 });

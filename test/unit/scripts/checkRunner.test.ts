@@ -90,6 +90,8 @@ describe(".ci/run and npm run nightly", () => {
     for (const [commandLine, expectedTrace] of [
       ["nightly", "loop soak"],
       ["nightly kill", "loop"],
+      [".ci/run kill", "kill"],
+      [".ci/run heavy", "soak"],
       [".ci/run 'k*' 1", "test kill"],
       [".ci/run heavy/soak", "soak"],
       [".ci/run --all", "test kill loop soak"],
@@ -99,7 +101,7 @@ describe(".ci/run and npm run nightly", () => {
 
   it("runs nothing if a name or an option is unknown", () => {
     setTable(`kill/loop | 1 | code | | ${trace("loop")}`);
-    for (const commandLine of ["nightly kill ensembel", "nightly ''", ".ci/run kill", "nightly --resum"])
+    for (const commandLine of ["nightly kill ensembel", "nightly ''", ".ci/run loop", "nightly --resum"])
       expect([run(commandLine).status, takeTrace()], commandLine).to.deep.equal([2, ""]);
   });
 
@@ -194,21 +196,59 @@ describe(".ci/run and npm run nightly", () => {
   });
 
   it("saves no result that does not describe a commit", () => {
-    setTable(`2/plain | 1 | code | | ${pass}`, `2/edits | 1 | code | | echo >>package.json; ${pass}`);
+    setTable(
+      `2/plain | 1 | code | | ${pass}`,
+      `2/edits | 1 | code | | echo >>package.json; git checkout -q package.json; ${pass}`,
+    );
     writeFileSync(join(root, "src/new.ts"), "");
     expect(run(".ci/run plain").output).to.include("because src/new.ts is not committed");
     rmSync(join(root, "src/new.ts"));
     expect(run(".ci/run plain", { ZABRA_PROGRAM: "other" }).output).to.include("ZABRA_PROGRAM is set");
-    expect(run(".ci/run edits; git checkout -q package.json").output).to.include("edits is not saved");
-    expect(run(".ci/run --status").output).to.include("checks: 0 passed, 0 failed, 2 not run");
+    expect(run(".ci/run edits").output).to.include("edits is not saved");
+    expect(run(".ci/run --status").output).to.include(
+      "checks: 0 passed, 0 passed in part, 0 failed, 2 not run",
+    );
   });
 
   it("does not take a reduced run for a full one", () => {
     setTable(`a/loop | 1 | code | | ${trace("$SHARE")}`);
     const resume = (variables = {}) => (run("nightly --resume", variables), takeTrace());
     expect([resume({ SHARE: "10" }), resume({ SHARE: "10" })]).to.deep.equal(["10", ""]);
-    expect(run("nightly --status").output).to.include("a/loop (with SHARE=10)");
+    const { status, output } = run("nightly --status");
+    expect(output).to.include("== passed in part\n  a/loop (SHARE=10)");
+    expect(status).to.equal(1);
     appendFileSync(join(dir, ".cache/zabra/checks.jsonl"), '\n{"name":"an incomplete li');
     expect([resume(), resume({ SHARE: "20" })]).to.deep.equal(["100", ""]);
+  });
+
+  it("keeps a failure until a run of the same size passes", () => {
+    setTable(`a/loop | 1 | code | | ${pass}; test $SHARE = 1`);
+    expect(run("nightly; SHARE=1 nightly; nightly --status").output).to.match(/== failed\n {2}a\/loop /);
+  });
+
+  it("saves the results after a check has left a new file", () => {
+    setTable("a/fails | 1 | code | | touch src/case.json", `a/later | 1 | code | | ${pass}`);
+    const { output } = run("nightly; rm src/case.json; nightly --status");
+    expect(output).to.include("checks: 1 passed, 0 passed in part, 1 failed, 0 not run");
+  });
+
+  it("repeats a check that has skipped a part", () => {
+    setTable(`a/parts | 1 | code | | test -e ../tool || echo skipped: no tool; ${trace("parts")}`);
+    expect(run("nightly; nightly --status").output).to.include("in part\n  a/parts (skipped no tool)");
+    expect(run("touch ../tool; nightly --resume; nightly --resume; nightly --status").status).to.equal(0);
+    expect(takeTrace()).to.equal("parts parts");
+  });
+
+  it("leaves no check running if the runner is killed", async () => {
+    setTable("a/long | 1 | code | | echo $$ >../new; mv ../new ../pid; sleep 600");
+    const runner = spawn(process.execPath, ["scripts/checks/main.mjs", "nightly"], {
+      cwd: root,
+      env,
+      stdio: "ignore",
+    });
+    await waitFor("the check", () => existsSync(join(dir, "pid")), { timeoutMs: 15_000, intervalMs: 20 });
+    runner.kill("SIGKILL");
+    const isGone = () => /^\s*(?:Z|$)/.test(run("ps -o stat= -p $(cat ../pid)").output);
+    await waitFor("the check to end", isGone, { timeoutMs: 15_000, intervalMs: 20 });
   });
 });
