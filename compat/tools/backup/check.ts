@@ -139,7 +139,11 @@ async function checkMalformedQuotas(): Promise<void> {
   const stored = { "/a": "1", "/b": "2", [limitsOfA]: "count=ten,bytes=5", [limitsOfB]: null };
   await writeFile(
     file,
-    formatLines({ ...stored, "/zookeeper/quota/zookeeper_limits": "count=5" }).join("\n"),
+    formatLines({
+      ...stored,
+      "/zookeeper/quota/zookeeper_limits": "count=5",
+      "/zookeeper/quota/zookeeper_limits/child": "",
+    }).join("\n"),
   );
   const expected = formatLines({
     ...stored,

@@ -6,6 +6,9 @@ import type { Change } from "../../client/subtree/diff.ts";
 import { isInvalidQuotaWrite, StatsTrack } from "../../core/tree/quota/statsTrack.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 
+/** The quota znodes that belong to no subtree, and their descendants. */
+const ownerlessQuotaPattern = /^\/zookeeper\/quota\/zookeeper_(?:limits|stats)(?:\/|$)/;
+
 export function isQuotaDataRejected(error: unknown): error is ZooKeeperError {
   // Null data is invalid for every quota znode, and for no other znode.
   return (
@@ -25,6 +28,7 @@ export function formatQuotaWarning({ path }: ZooKeeperError): string {
 /** Drops the entries of quota data that servers ignore, and the quota znodes that belong to no subtree. */
 export function* correctQuotaData(changes: Iterable<Change>): Generator<Change, undefined> {
   for (const change of changes) {
+    if ("path" in change && ownerlessQuotaPattern.test(change.path)) continue;
     if (change.kind !== "create" && change.kind !== "set") {
       yield change;
       continue;
@@ -35,7 +39,6 @@ export function* correctQuotaData(changes: Iterable<Change>): Generator<Change, 
       continue;
     }
     const data = StatsTrack.parse(storedData).toBytes();
-    if (isInvalidQuotaWrite(change.path, data)) continue;
     yield change.kind === "set" ? { ...change, data } : { ...change, znode: { ...change.znode, data } };
   }
 }
