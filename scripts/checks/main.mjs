@@ -121,5 +121,5 @@ async function main() {
   } else process.exitCode = await new Runner(root).run(checks, values.resume);
 }
 
-// Exit code 1 means that a check failed, and 2 that the command or the table is invalid, or the build failed.
+// Exit code 1 means that a check or the build failed, and 2 that the command or the table is invalid.
 await runMain(main, 2);

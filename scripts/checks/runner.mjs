@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { formatBuildVersion, readRevision } from "../buildVersion.mjs";
-import { UserError } from "../commands.mjs";
 import { SavedResults } from "./results.mjs";
 import { findMissingFile, runCheck } from "./runCheck.mjs";
 import { findMissingTool, installTools } from "./tools.mjs";
@@ -30,7 +29,7 @@ const readJson = (file) => (existsSync(file) ? JSON.parse(readFileSync(file, "ut
  * Makes the dependencies and the built program match the checkout, because a result describes the commit.
  *
  * @param {string} root
- * @returns {void}
+ * @returns {boolean} Whether that succeeded.
  */
 function build(root) {
   /** @type {[string, { version?: string, optional?: boolean }][]} */
@@ -40,14 +39,14 @@ function build(root) {
     ([path, { version, optional }]) =>
       path === "" || optional || installedPackages[path]?.version === version,
   );
+  /** @type {(command: string, ...args: string[]) => boolean} */
+  const run = (command, ...args) => spawnSync(command, args, { stdio: "inherit" }).status === 0;
+  if (!isInstalled && !run("npm", "ci")) return false;
   const builtVersion = readJson("dist/bin/zabra.cdx.json")?.metadata.component.version;
-  const { version } = readJson("package.json");
-  let args = [process.execPath, "scripts/buildIfNeeded.mjs"];
-  if (!isInstalled) args = ["npm", "ci"];
-  else if (existsSync(".git") && builtVersion !== formatBuildVersion(version, readRevision(root)))
-    args = [process.execPath, "scripts/bundle.mjs"];
-  if (spawnSync(args[0], args.slice(1), { stdio: "inherit" }).status !== 0)
-    throw new UserError("the build failed, so no check ran");
+  const isOtherCommit =
+    existsSync(".git") &&
+    builtVersion !== formatBuildVersion(readJson("package.json").version, readRevision(root));
+  return run(process.execPath, isOtherCommit ? "scripts/bundle.mjs" : "scripts/buildIfNeeded.mjs");
 }
 
 export class Runner {
@@ -82,7 +81,6 @@ export class Runner {
       .map((check) => this.#savedResults.getInputs(check))
       .find((inputs) => typeof inputs === "string");
     if (unsavedReason !== undefined) print(`warning: results will not be saved, because ${unsavedReason}`);
-    if (pendingChecks.length > 0 && pendingChecks[0].name !== "install") build(this.#root);
 
     this.#scratchDir = mkdtempSync(join(tmpdir(), "zabra-"));
     // Some checks run commands as another user.
@@ -93,8 +91,18 @@ export class Runner {
       process.on(signal, () => this.#interruption.abort());
     process.stdout.on("error", () => this.#interruption.abort());
 
+    const otherChecks = pendingChecks.filter(({ name }) => name !== "install");
+    await this.#runInOrder(
+      pendingChecks.filter((check) => !otherChecks.includes(check)),
+      false,
+    );
+    // `npm ci` may have failed, or may be configured not to build.
+    if (otherChecks.length > 0 && !this.#interruption.signal.aborted && !build(this.#root)) {
+      print("== the build failed, so the remaining checks did not run");
+      return this.#finish(1);
+    }
     const [first, foreground, background, last] = ["first", "foreground", "background", "last"].map((phase) =>
-      pendingChecks.filter((check) => check.phase === phase),
+      otherChecks.filter((check) => check.phase === phase),
     );
     await this.#runInOrder(first, false);
     await Promise.all([
@@ -102,7 +110,7 @@ export class Runner {
       this.#runInOrder(background, foreground.length > 0),
     ]);
     await this.#runInOrder(last, false);
-    return this.#finish();
+    return this.#finish(0);
   }
 
   /**
@@ -181,9 +189,12 @@ export class Runner {
     print(`-- ${check.name}: ${outcome.passed} passed, ${outcome.failed} failed (${note})`);
   }
 
-  /** @returns {number} */
-  #finish() {
-    let [passed, failed] = [0, 0];
+  /**
+   * @param {number} failed The number of failures that belong to no check.
+   * @returns {number}
+   */
+  #finish(failed) {
+    let passed = 0;
     for (const [{ name }, outcome] of this.#outcomes) {
       passed += outcome.passed;
       failed += outcome.failed;

@@ -251,4 +251,12 @@ describe(".ci/run and npm run nightly", () => {
     const isGone = () => /^\s*(?:Z|$)/.test(run("ps -o stat= -p $(cat ../pid)").output);
     await waitFor("the check to end", isGone, { timeoutMs: 15_000, intervalMs: 20 });
   });
+
+  it("runs no check on the build of another commit, even after the install check", () => {
+    setTable(`1/install | 1 | code | | ${trace("install")}`, `2/later | 1 | code | | ${trace("later")}`);
+    commit({ "scripts/bundle.mjs": "process.exit(1);" });
+    const { status, output } = run(".ci/run");
+    expect(output).to.match(/the build failed[^]*\n2 passed, 1 failed, 0 skipped\n$/);
+    expect([status, takeTrace()]).to.deep.equal([1, "install"]);
+  });
 });
