@@ -1,0 +1,35 @@
+import { expect } from "chai";
+import { PeerState } from "../../../../../protocol/records/election.ts";
+import type { Vote } from "../../../../../src/core/zab/election/types.ts";
+import { isSameVote, VoteTracker } from "../../../../../src/core/zab/election/votes.ts";
+
+const proposal: Vote = {
+  leader: 3n,
+  zxid: 5n,
+  electionEpoch: 1n,
+  peerEpoch: 1n,
+  state: PeerState.LOOKING,
+  version: 0,
+};
+const reply: Vote = { ...proposal, state: PeerState.FOLLOWING };
+
+describe("two votes for the same leader", () => {
+  for (const [title, a, b, isSame] of [
+    ["differ by zxid if only one server is LOOKING", proposal, { ...reply, zxid: 6n }, false],
+    ["differ by round if the servers are LOOKING", proposal, { ...proposal, electionEpoch: 2n }, false],
+    ["differ by epoch if neither reply has a version", reply, { ...reply, peerEpoch: 2n }, false],
+    ["are the same if only one reply has a version", reply, { ...reply, peerEpoch: 2n, version: 2 }, true],
+  ] as const)
+    it(title, () => {
+      expect([isSameVote(a, b), isSameVote(b, a)]).to.deep.equal([isSame, isSame]);
+    });
+});
+
+describe("VoteTracker", () => {
+  it("does not offer the leader in a FOLLOWING reply as a proposal", () => {
+    const tracker = new VoteTracker();
+    tracker.put(1n, reply);
+    tracker.put(2n, proposal);
+    expect(tracker.getProposals()).to.deep.equal([proposal]);
+  });
+});
