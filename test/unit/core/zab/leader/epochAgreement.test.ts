@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { makeZxid } from "../../../../../protocol/zxidAndHex.ts";
-import { EpochAgreement } from "../../../../../src/core/zab/leader/epochAgreement.ts";
+import { EpochAgreement, type QuorumView } from "../../../../../src/core/zab/leader/epochAgreement.ts";
 import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 
 const timeoutMs = 1000;
@@ -17,18 +17,20 @@ function createAgreement(
   voters: readonly bigint[] = [1n, 2n, 3n],
   lastSeenVoters: readonly bigint[] | null = null,
   acceptedEpoch = 3,
+  { currentEpoch = 3, quorumView = {} as Partial<QuorumView> } = {},
 ): { agreement: EpochAgreement; actions: string[] } {
   const actions: string[] = [];
   const committedQuorum = new MajorityQuorum(voters);
   const lastSeenQuorum = lastSeenVoters === null ? null : new MajorityQuorum(lastSeenVoters);
   const agreement = new EpochAgreement(
-    { ...leaderSummary, sid: 3n, acceptedEpoch },
+    { ...leaderSummary, sid: 3n, acceptedEpoch, currentEpoch },
     {
       isMember: (sid) => voters.includes(sid) || sid === observerSid,
       isQuorum: (sids) =>
         committedQuorum.containsQuorum(sids) && (lastSeenQuorum?.containsQuorum(sids) ?? true),
       isVoter: (sid) => voters.includes(sid),
       couldHaveCommittedExtraTxns: (sid) => voters.includes(sid),
+      ...quorumView,
     },
     {
       writeAcceptedEpoch: (epoch) => actions.push(`write acceptedEpoch ${epoch}`),
@@ -287,5 +289,103 @@ describe("EpochAgreement", () => {
     agreement.onAcceptedEpochWritten(0);
     agreement.onCurrentEpochWritten(0);
     expect(actions).to.deep.equal(["write acceptedEpoch 4", "write currentEpoch 4", "established 4"]);
+  });
+});
+
+describe("EpochAgreement after it has sent LEADERINFO to server 1", () => {
+  const newerSummary = { currentEpoch: 3, lastZxid: makeZxid(3, 9) };
+
+  function sendLeaderInfo(options: Parameters<typeof createAgreement>[3] = {}) {
+    const { agreement, actions } = createAgreement([1n, 2n, 3n], null, 3, options);
+    agreement.handleLearnerInfo(1n, 3, true);
+    agreement.onAcceptedEpochWritten(0);
+    actions.length = 0;
+    return { agreement, actions };
+  }
+
+  it("ignores an ACKEPOCH from a server that is not connected", () => {
+    const { agreement, actions } = sendLeaderInfo();
+    agreement.handleAckEpoch(2n, olderSummary, 0);
+    expect(actions).to.deep.equal([]);
+  });
+
+  it("ignores a second ACKEPOCH", () => {
+    const { agreement, actions } = sendLeaderInfo();
+    agreement.handleAckEpoch(1n, { ...olderSummary, currentEpoch: -1 }, 0);
+    agreement.handleAckEpoch(1n, olderSummary, 0);
+    expect(actions).to.deep.equal([]);
+  });
+
+  it("does not count a voter that has connected as an observer", () => {
+    const { agreement, actions } = sendLeaderInfo();
+    agreement.onDisconnect(1n);
+    agreement.handleLearnerInfo(2n, 3, false);
+    agreement.handleAckEpoch(2n, olderSummary, 0);
+    expect(actions).to.deep.equal(["LEADERINFO 4 to 2"]);
+    agreement.onSupportLost(connectGraceMs);
+    expect(agreement.isAbandoned).to.equal(true);
+  });
+
+  it("does not compare the log of a learner that had already accepted the epoch", () => {
+    const { agreement, actions } = sendLeaderInfo({ currentEpoch: -1 });
+    agreement.handleAckEpoch(1n, { ...newerSummary, currentEpoch: -1 }, 0);
+    expect(actions).to.deep.equal([]);
+  });
+
+  it("ignores a current epoch that is written after it has stepped down", () => {
+    const { agreement, actions } = sendLeaderInfo();
+    agreement.handleAckEpoch(1n, olderSummary, 0);
+    agreement.tick(2 * timeoutMs);
+    agreement.onCurrentEpochWritten(2 * timeoutMs);
+    expect(actions).to.deep.equal(["write currentEpoch 4", "timed out writing the epoch to disk"]);
+  });
+
+  describe("and to a non-voter that may have committed more transactions", () => {
+    let summarySids: bigint[];
+
+    function addAheadLearner() {
+      const couldHaveCommittedExtraTxns: QuorumView["couldHaveCommittedExtraTxns"] = (_, summaryBySid) => {
+        summarySids = [...summaryBySid.keys()];
+        return true;
+      };
+      const { agreement, actions } = sendLeaderInfo({ quorumView: { couldHaveCommittedExtraTxns } });
+      agreement.handleLearnerInfo(observerSid, 3, true);
+      agreement.handleAckEpoch(observerSid, newerSummary, 0);
+      actions.length = 0;
+      return { agreement, actions };
+    }
+
+    it("synchronizes that server once a quorum has acknowledged the epoch without it", () => {
+      const { agreement, actions } = addAheadLearner();
+      agreement.handleAckEpoch(1n, olderSummary, 0);
+      agreement.onCurrentEpochWritten(0);
+      expect(actions).to.deep.equal(["write currentEpoch 4", "synchronize 1", "synchronize 9"]);
+    });
+
+    it("takes a repeated acceptance neither as evidence nor as a reason to wait longer", () => {
+      const { agreement, actions } = addAheadLearner();
+      agreement.handleAckEpoch(1n, { ...olderSummary, currentEpoch: -1 }, connectGraceMs - 1);
+      expect(summarySids).to.deep.equal([3n, observerSid]);
+      agreement.tick(connectGraceMs);
+      expect(actions).to.deep.equal(["drop 9"]);
+    });
+  });
+});
+
+describe("EpochAgreement while it writes the accepted epoch", () => {
+  it("ignores an ACKEPOCH, because it has not sent LEADERINFO", () => {
+    const { agreement, actions } = createAgreement();
+    agreement.handleLearnerInfo(1n, 3, true);
+    agreement.handleAckEpoch(1n, olderSummary, 0);
+    agreement.onAcceptedEpochWritten(0);
+    expect(actions).to.deep.equal(["write acceptedEpoch 4", "LEADERINFO 4 to 1"]);
+  });
+
+  it("does not continue if the write completes after the timeout", () => {
+    const { agreement, actions } = createAgreement();
+    agreement.handleLearnerInfo(1n, 3, true);
+    agreement.tick(timeoutMs);
+    agreement.onAcceptedEpochWritten(timeoutMs);
+    expect(actions).to.deep.equal(["write acceptedEpoch 4", "timed out writing the epoch to disk"]);
   });
 });
