@@ -1,0 +1,175 @@
+import { expect } from "chai";
+import { hasCompleteLogs, LogDirectory } from "../../../../src/core/storage/logDirectoryId.ts";
+import { SeededRandom } from "../../../simulation/random.ts";
+import { createDiskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
+
+const dirs = { snapshots: "/data", logs: "/logs" };
+const sharedDirs = { snapshots: "/data", logs: "/data" };
+
+/** The content of each file by its path. Null omits the file. */
+type Files = Record<string, string | null>;
+
+/** A member that has synchronized, and whose log directory has the expected ID and the recorded log. */
+const memberFiles: Files = {
+  "/data/currentEpoch": "3",
+  "/data/snapshot.0": "x",
+  "/data/expectedDirectoryId": "A",
+  "/data/newestLog": "log.5",
+  "/logs/directoryId": "A",
+  "/logs/log.5": "x",
+};
+const noLogDir: Files = { "/logs/directoryId": null, "/logs/log.5": null };
+
+let disk: SimulatedDisk;
+
+function putFiles(files: Files): void {
+  for (const [path, text] of Object.entries(files)) if (text !== null) disk.putFile(path, Buffer.from(text));
+}
+
+function createDisk(changes: Files): void {
+  disk = new SimulatedDisk();
+  putFiles({ ...memberFiles, ...changes });
+}
+
+function readText(directory: string, name: string): string | null {
+  const bytes = disk.getFile(directory, name);
+  return bytes === undefined ? null : Buffer.from(bytes).toString();
+}
+
+async function start(changes: Files = {}, memberDirs = dirs) {
+  createDisk(changes);
+  const random = new SeededRandom(1);
+  const logDirectory = new LogDirectory(disk, memberDirs, () => random.next());
+  return { logDirectory, files: await logDirectory.findFiles(true) };
+}
+
+describe("hasCompleteLogs", () => {
+  for (const [title, changes, isComplete] of [
+    ["accepts any directory if no ID is expected", { ...noLogDir, "/data/expectedDirectoryId": null }, true],
+    ["rejects a missing directory", noLogDir, false],
+    ["accepts the expected ID", { "/logs/log.5": null }, true],
+    ["rejects another ID", { "/logs/directoryId": "B" }, false],
+    ["accepts the recorded log without an ID", { "/logs/directoryId": null }, true],
+    ["rejects another log without an ID", { ...noLogDir, "/logs/log.1": "x" }, false],
+  ] as const)
+    it(title, async () => {
+      createDisk(changes);
+      expect(await hasCompleteLogs(disk, dirs)).to.equal(isComplete);
+    });
+});
+
+describe("LogDirectory", () => {
+  describe("at startup", () => {
+    it("keeps the expected ID if the directory is missing", async () => {
+      await start(noLogDir);
+      expect(readText("/data", "expectedDirectoryId")).to.equal("A");
+    });
+
+    it("reports an unexpected ID only if another ID is expected", async () => {
+      for (const [expectedId, hasUnexpectedId] of [
+        ["A", false],
+        [null, false],
+        ["B", true],
+      ] as const)
+        expect((await start({ "/data/expectedDirectoryId": expectedId })).files).to.include({
+          hasUnexpectedId,
+        });
+    });
+
+    it("resets the epoch if all snapshots and logs are gone, but does not create it", async () => {
+      for (const [epoch, newEpoch] of [
+        ["3", "0"],
+        [null, null],
+      ]) {
+        await start({ "/data/currentEpoch": epoch, "/data/snapshot.0": null, "/logs/log.5": null });
+        expect(readText("/data", "currentEpoch")).to.equal(newEpoch);
+      }
+    });
+  });
+
+  describe("with a replacement directory that is not complete", () => {
+    let logDirectory: LogDirectory;
+
+    beforeEach(async () => void ({ logDirectory } = await start({ "/logs/directoryId": "B" })));
+
+    it("still reports lost logs after a reload", async () => {
+      expect(await logDirectory.findFiles(true)).to.include({ hasLostLogs: true });
+    });
+
+    it("keeps identifying the original directory", async () => {
+      await logDirectory.reject();
+      disk.eraseFile("/logs/directoryId");
+      await logDirectory.restoreId();
+      logDirectory.onLogCreated("log.9");
+      await logDirectory.drained;
+      expect([readText("/data", "expectedDirectoryId"), readText("/data", "newestLog")]).to.deep.equal([
+        "A",
+        "log.5",
+      ]);
+    });
+  });
+
+  it("neither checks nor records anything if the logs are in dataDir", async () => {
+    const changes = { "/data/expectedDirectoryId": null, "/data/directoryId": "B" };
+    const { logDirectory } = await start(changes, sharedDirs);
+    await logDirectory.checkNotReplaced();
+    logDirectory.accept();
+    await logDirectory.markComplete();
+    expect(logDirectory.isComplete).to.equal(false);
+  });
+
+  describe("while the server is running", () => {
+    let logDirectory: LogDirectory;
+
+    beforeEach(async () => void ({ logDirectory } = await start()));
+
+    it("writes nothing if nothing has changed", async () => {
+      const writtenPaths: string[] = [];
+      disk.onOperation = ({ name, path }) => void (name === "write" && writtenPaths.push(path));
+      await logDirectory.restoreId();
+      await logDirectory.markComplete();
+      await logDirectory.drained;
+      expect(writtenPaths).to.deep.equal([]);
+    });
+
+    it("takes a directory with only unrelated files for a blank volume", async () => {
+      for (const path of Object.keys(noLogDir)) disk.eraseFile(path);
+      putFiles({ "/logs/lost+found": "" });
+      await logDirectory.checkNotReplaced();
+      expect(readText("/data", "expectedDirectoryId")).to.equal("lost");
+    });
+
+    it("does not take a directory with an unreadable ID for a blank volume", async () => {
+      disk.eraseFile("/logs/log.5");
+      disk.faultInjector = ({ name, path }) =>
+        name === "find" && path === "/logs/directoryId" ? createDiskError("EIO", path) : null;
+      await logDirectory.checkNotReplaced();
+      expect(readText("/data", "expectedDirectoryId")).to.equal("A");
+    });
+
+    for (const [title, files] of [
+      ["another ID", { "/logs/directoryId": "B" }],
+      ["other logs", { "/logs/log.1": "x" }],
+    ] as const)
+      it(`rejects a directory with ${title}, even if a snapshot holds the whole history`, async () => {
+        for (const path of Object.keys(noLogDir)) disk.eraseFile(path);
+        putFiles(files);
+        expect(await logDirectory.markComplete(true).catch((error: unknown) => error)).to.include({
+          code: "LOST_FOLDER",
+        });
+      });
+
+    it("does not replace the record of a log that is created during the last listing", async () => {
+      const list = disk.list.bind(disk);
+      let logNumber = 5;
+      disk.list = async (directory, needsSizes) => {
+        const entries = await list(directory, needsSizes);
+        if (directory === "/logs") logDirectory.onLogCreated(`log.${++logNumber}`);
+        return entries;
+      };
+      await logDirectory.markComplete();
+      await logDirectory.drained;
+      expect(readText("/data", "newestLog")).to.equal(`log.${logNumber}`);
+    });
+  });
+});
