@@ -80,4 +80,28 @@ describe("CommitTracker", () => {
     const { data, storedZxids } = new TestPeer(false).loseQuorum();
     expect([data.lastZxid, storedZxids]).to.deep.equal([6n, []]);
   });
+
+  it("treats an empty tree as committed, and does not store its zxid", () => {
+    const peer = new TestPeer();
+    peer.commit(0n);
+    expect(peer.commitTracker.isTreeCommitted).to.equal(true);
+    expect(peer.loseQuorum().storedZxids).to.deep.equal([]);
+  });
+
+  it("reports the zxid of the tree if a restore has passed the deferred transactions", () => {
+    const { commitTracker, data } = new TestPeer().loseQuorum();
+    data.lastZxid = 9n;
+    expect(commitTracker.lastLoggedZxid).to.equal(9n);
+  });
+
+  it("checks for a pause only when the interval has passed", () => {
+    const { commitTracker, server } = new TestPeer();
+    commitTracker.onEstablished(server, 0);
+    for (const nowMs of [0, 100]) commitTracker.tick(nowMs);
+    expect(commitTracker.nextDueMs).to.equal(250);
+  });
+
+  it("does not read the stored zxid if read-only mode is disabled", () => {
+    expect(new TestPeer(false, 5n).commitTracker.isTreeCommitted).to.equal(false);
+  });
 });

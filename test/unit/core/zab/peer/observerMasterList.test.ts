@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { ObserverMasterList } from "../../../../../src/core/zab/peer/observerMasterSelection.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
+import { stub } from "./fixtures.ts";
 
 const createConfig = (sids: readonly number[]): QuorumConfig =>
   QuorumConfig.fromText(
@@ -22,5 +23,9 @@ describe("ObserverMasterList", () => {
     expect(masters.next(createConfig([1, 2, 3]))?.sid).to.equal(1n);
     randomValue = 0.5;
     expect(masters.next(createConfig([4, 5, 6]))).to.deep.equal({ sid: 5n, hasWrapped: false });
+  });
+
+  it("has no master without voters", () => {
+    expect(new ObserverMasterList(() => 0).next(stub({ votingMembers: [] }))).to.equal(null);
   });
 });

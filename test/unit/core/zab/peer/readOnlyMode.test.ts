@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { ReadOnlyService } from "../../../../../src/core/zab/peer/readOnlyMode.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
+import { noop, stub } from "./fixtures.ts";
 
 describe("ReadOnlyService", () => {
   function createService(
@@ -56,5 +57,38 @@ describe("ReadOnlyService", () => {
       [],
       Number.POSITIVE_INFINITY,
     ]);
+  });
+
+  /** Returns the warnings of a service that has reached the end of its grace period three times. */
+  function getWarnings(isTreeCommitted: boolean, localSessions: object | null): string[] {
+    const warnings: string[] = [];
+    const readOnly = new ReadOnlyService(true, 2000, {
+      report: (_, message) => warnings.push(message),
+      clientListener: { startServing: () => stub({ localSessions }), stopServing: noop },
+    });
+    readOnly.onElectionStart(0);
+    for (const nowMs of [2000, 4000, 6000]) readOnly.tick(nowMs, isTreeCommitted);
+    return warnings;
+  }
+
+  it("warns once if the tree may have uncommitted transactions", () => {
+    expect(getWarnings(false, {})).to.have.length(1);
+    expect(getWarnings(false, {})[0]).to.include("read-only mode is unavailable");
+  });
+
+  it("advises enabling local sessions only if they are disabled", () => {
+    const hasAdvice = [null, {}].map((sessions) =>
+      getWarnings(true, sessions)[0].includes("localSessionsEnabled"),
+    );
+    expect(hasAdvice).to.deep.equal([true, false]);
+  });
+
+  it("records the local sessions of a role only if read-only mode is enabled", () => {
+    for (const isEnabled of [true, false]) {
+      let hasListed = false;
+      const getLocalBuckets = () => void (hasListed = true);
+      createService(isEnabled, 2000).readOnly.onRoleEnd(stub({ localSessions: { getLocalBuckets } }));
+      expect(hasListed).to.equal(isEnabled);
+    }
   });
 });

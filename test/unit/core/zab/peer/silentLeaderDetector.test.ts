@@ -1,0 +1,159 @@
+import { expect } from "chai";
+import { PeerState } from "../../../../../protocol/records/election.ts";
+import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
+import { SilentLeaderDetector } from "../../../../../src/core/zab/peer/silentLeaderDetector.ts";
+import { createConfig, stub } from "./fixtures.ts";
+
+const { preVoteRequest, preVoteReply } = VoteVersion;
+const timeoutMs = 1200;
+
+/** Creates the detector of server 1, which last heard from its leader, server 3, at time 0. */
+function setUp({ isParticipant = true, leaderTimeoutMs = timeoutMs, announcedMs = timeoutMs } = {}) {
+  const clock = { monotonicMs: 0 };
+  const events: string[] = [];
+  const probes: (() => void)[] = [];
+  const learner = {
+    silentSinceMs: 0,
+    leaderTimeoutMs: announcedMs,
+    epoch: 2,
+    master: { sid: 3n },
+    fail: () => events.push("leave"),
+  };
+  const learnerManager = { learner: learner as object | null };
+  const config = { isParticipant, committed: createConfig("1,2,3") };
+  const election = {
+    state: PeerState.FOLLOWING as PeerState,
+    currentVote: { leader: 3n, peerEpoch: 2n },
+    sendVote: (sid: bigint, version: number) =>
+      events.push(`${version === preVoteReply ? "reply" : "vote"} to ${sid}`),
+  };
+  const options = { sid: 1n, leaderTimeoutMs, syncLimit: 5, tickTimeMs: 2000 };
+  const io = { disk: { probe: (done: () => void) => probes.push(done) } };
+  const detector = new SilentLeaderDetector(stub({ options, config, io, clock, learnerManager, election }));
+  const tick = (): void => {
+    clock.monotonicMs = detector.nextDueMs;
+    detector.tick();
+  };
+  const receive = (sid: bigint, fields: object = {}): void =>
+    detector.handlePreVote(sid, stub({ version: preVoteRequest, leader: 3n, peerEpoch: 2n, ...fields }));
+  return { detector, clock, events, probes, learner, learnerManager, config, election, tick, receive };
+}
+
+describe("SilentLeaderDetector", () => {
+  it("is never due if either timeout is 0", () => {
+    for (const options of [{ leaderTimeoutMs: 0 }, { announcedMs: 0 }])
+      expect(setUp(options).detector.nextDueMs).to.equal(Infinity);
+  });
+
+  it("probes the disk of a follower once per silence, and never that of an observer", () => {
+    for (const isParticipant of [true, false]) {
+      const { probes, tick } = setUp({ isParticipant });
+      tick();
+      probes.at(0)?.();
+      tick();
+      expect(probes).to.have.length(Number(isParticipant));
+    }
+  });
+
+  it("repeats a slow probe only while the same leader is silent", () => {
+    for (const change of ["none", "heard", "replaced"]) {
+      const { clock, probes, learner, learnerManager, tick } = setUp();
+      tick();
+      clock.monotonicMs += 500;
+      if (change === "heard") learner.silentSinceMs = clock.monotonicMs;
+      if (change === "replaced") learnerManager.learner = null;
+      probes[0]();
+      expect(probes).to.have.length(change === "none" ? 2 : 1);
+    }
+  });
+
+  it("neither sends pre-votes, replies nor agrees while it probes the disk", () => {
+    const { events, tick, receive } = setUp();
+    for (let i = 0; i < 4; i++) {
+      tick();
+      receive(2n);
+    }
+    expect(events).to.deep.equal(["vote to 2"]);
+  });
+
+  it("leaves for a newer epoch only after its own timeout, and only if a voter reports it", () => {
+    const { events, tick, receive } = setUp();
+    const newerEpoch = { version: preVoteReply, peerEpoch: 3n };
+    for (let i = 0; i < 3; i++) {
+      receive(2n, newerEpoch);
+      tick();
+    }
+    receive(9n, newerEpoch);
+    expect(events).to.not.include("leave");
+    receive(2n, newerEpoch);
+    expect(events).to.include("leave");
+  });
+
+  for (const [title, state, preVote, shouldReply] of [
+    ["does not agree while it hears the same leader", PeerState.FOLLOWING, {}, false],
+    ["agrees if it has another leader", PeerState.FOLLOWING, { leader: 2n }, true],
+    ["agrees if it has the same leader in a later epoch", PeerState.FOLLOWING, { peerEpoch: 1n }, true],
+    ["agrees if it is LOOKING", PeerState.LOOKING, {}, true],
+    ["does not reply to a reply", PeerState.LOOKING, { version: preVoteReply }, false],
+    ["does not agree if it is that leader", PeerState.LEADING, {}, false],
+  ] as const)
+    it(title, () => {
+      const { events, learnerManager, election, receive } = setUp();
+      election.state = state;
+      if (state !== PeerState.FOLLOWING) learnerManager.learner = null;
+      receive(2n, preVote);
+      expect(events).to.deep.equal(shouldReply ? ["reply to 2"] : []);
+    });
+
+  describe("on a new leader", () => {
+    /** Server 1 has received a pre-vote in `state`, and now leads. Session 1 has resumed, and 3 has ended. */
+    function lead(state: PeerState = PeerState.LOOKING) {
+      const fixture = setUp();
+      fixture.election.state = state;
+      fixture.receive(2n);
+      const calls: string[] = [];
+      const sessions = Object.assign(
+        new Map([
+          [1n, { id: 1, owner: {} }],
+          [2n, { id: 2, owner: null }],
+        ] as [bigint, object][]),
+        {
+          extend: ({ id }: { id: number }) => calls.push(`extend ${id}`),
+          touch: ({ id }: { id: number }) => calls.push(`touch ${id}`),
+        },
+      );
+      const server = {
+        sessions,
+        timeouts: new Map([1n, 2n, 3n].map((id) => [id, 4000])),
+        clock: fixture.clock,
+      };
+      const withdraw = (servingSids: bigint[], leaderServer: object | null = server): string[] => {
+        const learners = new Map(servingSids.map((sid) => [sid, { isServing: true }]));
+        fixture.detector.withdrawExtensionIfPossible(stub({ learners, server: leaderServer }));
+        return calls.splice(0);
+      };
+      return { ...fixture, calls, server, withdraw };
+    }
+
+    it("extends the sessions only if the election was early", () => {
+      for (const state of [PeerState.LOOKING, PeerState.FOLLOWING]) {
+        const { detector, calls, server } = lead(state);
+        detector.extendSessions(stub(server));
+        expect(calls).to.deep.equal(state === PeerState.LOOKING ? ["extend 1", "extend 2"] : []);
+      }
+    });
+
+    it("withdraws the extension of the sessions that have not resumed, once all members serve", () => {
+      const { withdraw } = lead();
+      expect([withdraw([2n, 3n], null), withdraw([2n])]).to.deep.equal([[], []]);
+      expect([withdraw([2n, 3n]), withdraw([2n, 3n])]).to.deep.equal([["touch 2"], []]);
+    });
+
+    it("does not remember the lost connection of an unknown server", () => {
+      const { detector, config, withdraw } = lead();
+      detector.onConnectionLost(4n);
+      config.committed = createConfig("1,2,3,4");
+      expect(withdraw([2n, 3n])).to.deep.equal([]);
+    });
+  });
+});
