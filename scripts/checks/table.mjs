@@ -152,6 +152,7 @@ simulate/recipes             | 330 | code | | SEEDS=${scale(400)} npm test -- te
 simulate/mutants             | 330 | code | | npm run simulate:mutants
 simulate/coverage            | 330 | code | | npm run simulate:coverage
 mutants/differential         | 330 | code | ${apache} | npm run compat:mutants
+mutants/conditions           | 120 | code | | npx tsx test/simulation/conditions/mutate.ts
 ${each(diffSeeds, (seed) => `difference/seed-${seed} | ${diffLimit} | code | ${apache} | npm run compat:diff -- --seed ${seed === "random" ? "$RANDOM$RANDOM" : seed} --minutes ${diffMinutes}`)}
 instructions/core            | 330 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline f51476d8
 

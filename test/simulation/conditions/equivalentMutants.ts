@@ -1,0 +1,73 @@
+const onlyAsserted = "The value is only asserted, and the assertion holds.";
+
+/** The mutants that cannot change behavior, by file and name, each with the reason. */
+export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "src/core/zab/election/fastLeaderElection.ts": {
+    "conflictingVoters: sids.length > 0 -> true": "Both branches then return an empty list.",
+    "tick: !this.#isLooking() -> false":
+      "#stop makes the deadline infinite, and only a running election sets it, so the first operand is true.",
+    "#isLooking: this.#state === PeerState.LOOKING -> true":
+      "#stop follows each assignment of another state, so a running election is always LOOKING.",
+    "#drainSelfNotifications: this.#isLooking() -> true":
+      "Only a running election queues notifications. Only #decide can stop it before the queue is drained, " +
+      "and #decide empties the queue.",
+    "#countVote: !this.#isVoter(sid) -> false":
+      "handleNotification returns earlier for a non-voter, and a server broadcasts to itself only if it is a voter.",
+    "#hasOracleQuorum: !this.#hasCountedVote -> false":
+      "A quorum needs a stored vote for the proposal, which must name a voter. That proposal is either adopted " +
+      "from a counted vote, or is this voter's own, which startElection counts unless the server abstains.",
+  },
+  "src/core/zab/election/memberListGuard.ts": {
+    "expireCandidate: this.#lastHeardMsBySid.delete(candidate) -> true":
+      "silentMs is 0 without an entry, so the call is reached only if it deletes an entry and returns true.",
+  },
+  "src/core/zab/leader/epochAgreement.ts": {
+    'tick: this.#phase === "stopped" -> false':
+      "#stepDown makes the deadline infinite, and nothing sets it in that phase, so the first operand is true.",
+    '#sendLeaderInfo: this.#phase !== "connecting" && this.#phase !== "acceptedOnDisk" -> true': onlyAsserted,
+    '#sendLeaderInfo: this.#phase !== "connecting" -> true': onlyAsserted,
+    '#sendLeaderInfo: this.#phase !== "acceptedOnDisk" -> true': onlyAsserted,
+  },
+  "src/core/storage/logDirectoryId.ts": {
+    "findFiles: this.#id !== expectedId [2] -> true":
+      "#expectId compares the IDs again before it writes. The condition saves only a read.",
+    "restoreId: record !== null -> true":
+      "No file is listed under the name null. The condition saves only a listing.",
+    "markComplete: !(await hasId()) -> true":
+      "Each step of the block does nothing if the directory has its ID. The condition saves only reads.",
+    "#expectId: this.#id !== null -> true":
+      "Each caller has assigned or checked the ID. The condition narrows the type.",
+  },
+  "src/core/storage/finalSnapshot.ts": {
+    "readShutdown: isError(error) -> true":
+      "A file system rejects only with errors. The condition narrows the type.",
+  },
+  "src/core/storage/startupRecovery.ts": {
+    "recover: finalSnapshot !== null -> true":
+      "readShutdown sets shouldLoadSnapshot only together with a snapshot. The condition narrows the type.",
+  },
+  "src/core/zab/peer/learnerManager.ts": {
+    "start: !isParticipant -> true":
+      "A learner reads isPendingVoter only as an alternative to isParticipant.",
+  },
+  "src/core/zab/peer/lookingState.ts": {
+    "applyDecision: !this.#listener.hasRole -> true":
+      "Read-only mode is stopped before a role starts, and only an election starts it, so stopping it again does nothing.",
+  },
+  "src/core/zab/peer/peerTxnHistory.ts": {
+    "onLogged: readyWaiters.length === 0 -> false":
+      "The rest then keeps every waiter and calls none. The condition saves only an allocation.",
+  },
+  "src/core/zab/peer/readOnlyMode.ts": {
+    "#store: zxid === null -> false":
+      "null <= 0n is true, so the next operand returns too. The condition narrows the type.",
+  },
+  "src/core/zab/peer/silentLeaderDetector.ts": {
+    "tick: learner === null -> false":
+      "nextDueMs is infinite without a learner, so the next operand returns too.",
+  },
+  "src/core/zab/peer/quorumPeer.ts": {
+    "getConnectivity: learner !== null -> true": "masterSid is null exactly if there is no learner.",
+    "getConnectivity: masterSid !== null -> true": "masterSid is null exactly if there is no learner.",
+  },
+};
