@@ -338,3 +338,13 @@ describe("runPreflightChecks", function () {
     expect(String(error)).to.include("requires Node 20.8 or later");
   });
 });
+
+/**
+ * The settings that `generateConfig` picks from at random. Excludes the settings that `generateConfig` sets
+ * explicitly. Also excludes preAllocSize, which could create a multi-gigabyte log file.
+ */
+const candidateSettings = SETTING_SPECS.filter(
+  ({ name, addedIn }) =>
+    addedIn === undefined &&
+    !/^(dataDir|server\.N|group|weight|clientPort|electionPortBindRetry|preAllocSize)/.test(name),
+);
