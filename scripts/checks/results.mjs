@@ -58,9 +58,9 @@ function readInputs(root, readsDocs) {
   if (!existsSync(join(root, ".git")) || !head || !tree || !changes) return "Git cannot read this directory";
   /** @type {(path: string) => boolean} */
   const isRead = (path) => readsDocs || !documentationPattern.test(path);
-  // An untracked file at the top, such as the redirected output of a run, is no input.
+  // The redirected output of a run is no input.
   const changedPath = changes
-    .filter((change) => !/^\?\? [^/]+$/.test(change))
+    .filter((change) => !/^\?\? [^/]+\.(?:out|txt)$/.test(change))
     .map((change) => change.slice(3))
     .find(isRead);
   if (changedPath !== undefined) return `${changedPath} is not committed`;
@@ -71,6 +71,21 @@ function readInputs(root, readsDocs) {
   const entries = tree.filter((entry) => isRead(getPath(entry)));
   const hash = createHash("sha256").update(entries.join("\0")).digest("hex");
   return { commit: head[0].trim(), hash, paths: entries.map(getPath) };
+}
+
+/**
+ * Returns the variables that have changed a check's command, or "" for the full check.
+ *
+ * @param {string} name
+ * @param {string} command
+ * @returns {string}
+ */
+export function formatSize(name, command) {
+  if (listChecks().some((check) => check.name === name && check.command === command)) return "";
+  return ["SHARE", "DIFF_MINUTES", "DIFF_SEEDS"]
+    .filter((variable) => process.env[variable])
+    .map((variable) => `${variable}=${process.env[variable]?.replace(/.* .*/, "'$&'")}`)
+    .join(" ");
 }
 
 /**
@@ -133,9 +148,7 @@ export class SavedResults {
     const changedPath = paths.find((path) => this.#readMtime(path) !== this.#mtimeByPath.get(path));
     if (changedPath !== undefined) throw new Error(`${changedPath} has been changed during the run`);
     const { name, command } = check;
-    const isFull = listChecks().some((fullCheck) => fullCheck.name === name && fullCheck.command === command);
-    const variables = ["SHARE", "DIFF_MINUTES"].filter((variable) => process.env[variable]);
-    const size = isFull ? "" : variables.map((variable) => `${variable}=${process.env[variable]}`).join(" ");
+    const size = formatSize(name, command);
     mkdirSync(dirname(resultsFile), { recursive: true });
     // The leading line break ends a line that a crash has left incomplete.
     appendFileSync(resultsFile, `\n${JSON.stringify({ name, command, size, commit, hash, ...outcome })}`);

@@ -6,7 +6,7 @@ import { appendFileSync, closeSync, existsSync, openSync, readFileSync, rmSync }
 import { setTimeout as delay } from "node:timers/promises";
 import { stripVTControlCharacters } from "node:util";
 
-/** @typedef {import("./table.mjs").Check} Check */
+/** @typedef {Pick<import("./table.mjs").Check, "command" | "limitMinutes">} Check */
 
 /** The time between SIGTERM and SIGKILL, in which a check can stop the process groups that it has created. */
 const stopTimeoutMs = 5000;
@@ -68,10 +68,14 @@ async function stopProcessGroup(pid) {
  */
 async function runCommand({ command, limitMinutes }, { logFile, env, hasLowPriority, signal }) {
   // Its input ends if this process is killed, and the check must then not run on without a time limit.
-  const watchdog = spawn("bash", ["-c", "read pid; read; kill -KILL -- -$pid"], {
-    detached: true,
-    stdio: ["pipe", "ignore", "ignore"],
-  });
+  const watchdog = spawn(
+    "bash",
+    ["-c", `read pid; read; kill -- -$pid && sleep ${stopTimeoutMs / 1000} && kill -KILL -- -$pid`],
+    {
+      detached: true,
+      stdio: ["pipe", "ignore", "ignore"],
+    },
+  );
   // Linux may schedule each session as one group, so the new session's group needs the priority too.
   const script = `{ nice >/proc/self/autogroup; } 2>/dev/null; ${command}`;
   const fd = openSync(logFile, "a");

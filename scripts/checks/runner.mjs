@@ -4,16 +4,16 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setImmediate } from "node:timers/promises";
-import { formatBuildVersion, readRevision } from "../buildVersion.mjs";
-import { SavedResults } from "./results.mjs";
+import { formatSize, SavedResults } from "./results.mjs";
 import { findMissingFile, runCheck } from "./runCheck.mjs";
-import { findMissingTool, installTools } from "./tools.mjs";
+import { findMissingTool, formatInstallCommand, listMissingPackages } from "./tools.mjs";
 
 /**
  * @typedef {import("./table.mjs").Check} Check
  * @typedef {import("./results.mjs").Outcome} Outcome
  */
+
+const setupLimitMinutes = 30;
 
 /** @type {(text: string) => void} */
 const print = (text) => void process.stdout.write(`${text}\n`);
@@ -25,32 +25,18 @@ const readTail = (file, lineCount) =>
 /** @param {string} file */
 const readJson = (file) => (existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : undefined);
 
-/**
- * Makes the dependencies and the built program match the checkout, because a result describes the commit.
- *
- * @param {string} root
- * @returns {boolean} Whether that succeeded.
- */
-function build(root) {
+/** Returns whether node_modules has the locked version of each dependency. */
+function areDependenciesInstalled() {
   /** @type {[string, { version?: string, optional?: boolean }][]} */
   const lockedPackages = Object.entries(readJson("package-lock.json")?.packages ?? {});
   const installedPackages = readJson("node_modules/.package-lock.json")?.packages ?? {};
-  const isInstalled = lockedPackages.every(
+  return lockedPackages.every(
     ([path, { version, optional }]) =>
       path === "" || optional || installedPackages[path]?.version === version,
   );
-  /** @type {(command: string, ...args: string[]) => boolean} */
-  const run = (command, ...args) => spawnSync(command, args, { stdio: "inherit" }).status === 0;
-  if (!isInstalled && !run("npm", "ci")) return false;
-  const builtVersion = readJson("dist/bin/zabra.cdx.json")?.metadata.component.version;
-  const isOtherCommit =
-    existsSync(".git") &&
-    builtVersion !== formatBuildVersion(readJson("package.json").version, readRevision(root));
-  return run(process.execPath, isOtherCommit ? "scripts/bundle.mjs" : "scripts/buildIfNeeded.mjs");
 }
 
 export class Runner {
-  #root;
   #savedResults;
   #interruption = new AbortController();
   #scratchDir = "";
@@ -60,10 +46,10 @@ export class Runner {
   #skips = [];
   #startedCount = 0;
   #pendingCount = 0;
+  #installation = Promise.resolve();
 
   /** @param {string} root */
   constructor(root) {
-    this.#root = root;
     this.#savedResults = new SavedResults(root);
   }
 
@@ -96,8 +82,7 @@ export class Runner {
       pendingChecks.filter((check) => !otherChecks.includes(check)),
       false,
     );
-    // `npm ci` may have failed, or may be configured not to build.
-    if (otherChecks.length > 0 && !this.#interruption.signal.aborted && !build(this.#root)) {
+    if (otherChecks.length > 0 && !this.#interruption.signal.aborted && !(await this.#build())) {
       print("== the build failed, so the remaining checks did not run");
       return this.#finish(1);
     }
@@ -111,6 +96,60 @@ export class Runner {
     ]);
     await this.#runInOrder(last, false);
     return this.#finish(0);
+  }
+
+  /**
+   * @param {string} logFile
+   * @param {boolean} hasLowPriority
+   */
+  #getOptions(logFile, hasLowPriority) {
+    const env = {
+      ...process.env,
+      TMPDIR: join(this.#scratchDir, "tmp"),
+      CI: "true",
+      NPM_CONFIG_UPDATE_NOTIFIER: "false",
+      NPM_CONFIG_FUND: "false",
+      NPM_CONFIG_AUDIT: "false",
+    };
+    return { logFile, env, hasLowPriority, signal: this.#interruption.signal };
+  }
+
+  /**
+   * Runs a command that checks depend on, with the limit and the signal handling of a check.
+   *
+   * @param {string} command
+   * @returns {Promise<boolean>} Whether it succeeded.
+   */
+  async #runSetup(command) {
+    const logFile = join(mkdtempSync(join(this.#scratchDir, "setup-")), "output.log");
+    const step = { command: `${command} && echo 1 passed, 0 failed`, limitMinutes: setupLimitMinutes };
+    const { failed } = await runCheck(step, this.#getOptions(logFile, false));
+    if (failed > 0) print(readTail(logFile, 50));
+    return failed === 0;
+  }
+
+  /** Nothing shows reliably what an existing build was made from, so a result is saved only for a new one. */
+  #build() {
+    const isCommitted = typeof this.#savedResults.getInputs({ readsDocs: false }) !== "string";
+    const script = `node scripts/${isCommitted ? "bundle" : "buildIfNeeded"}.mjs`;
+    const command = areDependenciesInstalled() ? script : `npm ci && ${script}`;
+    print(`== ${command}`);
+    return this.#runSetup(command);
+  }
+
+  /**
+   * Installs one check's tools at a time, because apt-get does not wait for another instance.
+   *
+   * @param {Check} check
+   */
+  #installTools({ needs }) {
+    this.#installation = this.#installation.then(async () => {
+      const packages = this.#interruption.signal.aborted ? [] : listMissingPackages(needs);
+      if (packages.length === 0) return;
+      print(`== installing ${packages.join(" ")}`);
+      await this.#runSetup(formatInstallCommand(packages));
+    });
+    return this.#installation;
   }
 
   /**
@@ -131,19 +170,9 @@ export class Runner {
    */
   async #runInOrder(checks, hasLowPriority) {
     const { signal } = this.#interruption;
-    const env = {
-      ...process.env,
-      TMPDIR: join(this.#scratchDir, "tmp"),
-      CI: "true",
-      NPM_CONFIG_UPDATE_NOTIFIER: "false",
-      NPM_CONFIG_FUND: "false",
-      NPM_CONFIG_AUDIT: "false",
-    };
     for (const check of checks) {
       if (signal.aborted) return;
-      installTools(check.needs);
-      // Handles a signal that has interrupted the installation.
-      await setImmediate();
+      await this.#installTools(check);
       if (signal.aborted) return;
       this.#startedCount++;
       // A missing file fails even on a machine that could not run the check.
@@ -156,7 +185,7 @@ export class Runner {
       }
       const logFile = join(this.#scratchDir, `${check.name.replace("/", "-")}.log`);
       print(`== ${check.name} (${this.#startedCount} of ${this.#pendingCount}) writes to ${logFile}`);
-      const outcome = await runCheck(check, { logFile, env, hasLowPriority, signal });
+      const outcome = await runCheck(check, this.#getOptions(logFile, hasLowPriority));
       if (signal.aborted) return;
       if (outcome.failed > 0) print(readTail(logFile, 200));
       this.#save(check, outcome);
@@ -195,11 +224,13 @@ export class Runner {
    */
   #finish(failed) {
     let passed = 0;
-    for (const [{ name }, outcome] of this.#outcomes) {
+    for (const [{ name, command }, outcome] of this.#outcomes) {
       passed += outcome.passed;
       failed += outcome.failed;
       if (outcome.failed > 0)
-        print(`== ${name} failed; to repeat it: .ci/run ${name}\n${readTail(outcome.logFile, 15)}`);
+        print(
+          `== ${name} failed; to repeat it: ${`${formatSize(name, command)} .ci/run`.trim()} ${name}\n${readTail(outcome.logFile, 15)}`,
+        );
     }
     if (failed > 0) print(`logs and scratch files are kept in ${this.#scratchDir}`);
     else spawnSync("rm", ["-rf", this.#scratchDir]);

@@ -108,23 +108,24 @@ export function findMissingTool(needs) {
 }
 
 /**
- * Installs the Debian packages of the missing tools. Does nothing without root and apt-get.
+ * Returns the Debian packages of the missing tools, or none if this user cannot install them.
  *
  * @param {readonly string[]} needs
- * @returns {void}
+ * @returns {string[]}
  */
-export function installTools(needs) {
-  const packages = [...new Set(needs.map((need) => getTool(need).name))].flatMap((name) => {
-    const packageName = getTool(name).package;
-    return packageName === undefined || hasTool(name) ? [] : packageName;
+export function listMissingPackages(needs) {
+  const packages = needs.flatMap((need) => {
+    const packageName = getTool(need).package;
+    return packageName === undefined || hasTool(need) ? [] : packageName;
   });
-  if (packages.length === 0 || !hasTool("root") || !hasTool("apt-get")) return;
-  process.stdout.write(`installing ${packages.join(" ")}\n`);
-  const script = 'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@"';
-  const env = { ...process.env, DEBIAN_FRONTEND: "noninteractive" };
-  const { status, stderr } = spawnSync("bash", ["-c", script, "bash", ...packages], {
-    env,
-    encoding: "utf8",
-  });
-  if (status !== 0) process.stdout.write(`not installed: ${stderr.trim().split("\n").at(-1)}\n`);
+  return packages.length > 0 && hasTool("root") && hasTool("apt-get") ? packages : [];
+}
+
+/**
+ * @param {readonly string[]} packages
+ * @returns {string}
+ */
+export function formatInstallCommand(packages) {
+  const install = "DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends";
+  return `apt-get update -qq && ${install} ${packages.join(" ")}`;
 }

@@ -67,13 +67,17 @@ describe(".ci/run and npm run nightly", () => {
     dir = mkdtempSync(join(tmpdir(), "zabra-checks-"));
     root = join(dir, "checkout");
     env = { PATH: process.env["PATH"], HOME: dir, TMPDIR: dir, GIT_CONFIG_NOSYSTEM: "1" };
-    for (const path of [".ci", "scripts/checks", "scripts/commands.mjs", "scripts/buildVersion.mjs"])
+    for (const path of [".ci", "scripts/checks", "scripts/commands.mjs"])
       cpSync(path, join(root, path), { recursive: true });
     renameSync(join(root, "scripts/checks/table.mjs"), join(root, "scripts/checks/realTable.mjs"));
     mkdirSync(join(root, "src"));
     writeFileSync(join(dir, "trace"), "");
     execFileSync("git", ["init", "-q"], { cwd: root, env });
-    commit({ "package.json": '{ "scripts": { "moved": "tsx compat/moved.ts" } }', "scripts/bundle.mjs": "" });
+    commit({
+      "package.json": '{ "scripts": { "moved": "tsx compat/moved.ts" } }',
+      "scripts/bundle.mjs": "",
+      "scripts/buildIfNeeded.mjs": "",
+    });
   });
 
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
@@ -138,7 +142,6 @@ describe(".ci/run and npm run nightly", () => {
       "3/no-script | 1 | code | git-history | npm run gone",
     );
     rmSync(join(root, ".git"), { recursive: true });
-    writeFileSync(join(root, "scripts/buildIfNeeded.mjs"), "");
     const skipped = run(".ci/run 2");
     expect(skipped.output).to.include(
       "== skipped\ntool: needs a clone with the full Git history\noptional: one part\n",
@@ -202,7 +205,9 @@ describe(".ci/run and npm run nightly", () => {
     );
     writeFileSync(join(root, "src/new.ts"), "");
     expect(run(".ci/run plain").output).to.include("because src/new.ts is not committed");
-    rmSync(join(root, "src/new.ts"));
+    renameSync(join(root, "src/new.ts"), join(root, ".mocharc.cjs"));
+    expect(run(".ci/run plain").output).to.include("because .mocharc.cjs is not committed");
+    rmSync(join(root, ".mocharc.cjs"));
     expect(run(".ci/run plain", { ZABRA_PROGRAM: "other" }).output).to.include("ZABRA_PROGRAM is set");
     expect(run(".ci/run edits").output).to.include("edits is not saved");
     expect(run(".ci/run --status").output).to.include(
@@ -254,6 +259,7 @@ describe(".ci/run and npm run nightly", () => {
 
   it("runs no check on the build of another commit, even after the install check", () => {
     setTable(`1/install | 1 | code | | ${trace("install")}`, `2/later | 1 | code | | ${trace("later")}`);
+    // Only a full build notices that this commit does not build.
     commit({ "scripts/bundle.mjs": "process.exit(1);" });
     const { status, output } = run(".ci/run");
     expect(output).to.match(/the build failed[^]*\n2 passed, 1 failed, 0 skipped\n$/);
