@@ -27,7 +27,7 @@ Runs the selected checks, or all of the command's checks. Each result is saved w
   .ci/run --all --resume                 run everything that has not passed on this commit
 
 SHARE scales the nightly's loops and seed counts, in percent. Its differential fuzzer runs for DIFF_MINUTES
-(default: 60) on each of DIFF_SEEDS (default: three fixed seeds and a random one).
+(default: 60) on each of DIFF_SEEDS (default: 1 2 3 random).
 `;
 
 /** GitHub stops a job after 360 minutes. The rest is for installing tools and uploading logs. */

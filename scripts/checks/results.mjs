@@ -223,7 +223,19 @@ export class SavedResults {
    * @returns {{ text: string, hasAllPassed: boolean }}
    */
   formatStatus(checks) {
-    const statuses = checks.map((check) => ({ name: check.name, ...this.#getStatus(check) }));
+    // DIFF_SEEDS adds rows that the table otherwise lacks. Their failures are listed with their group.
+    const tableNames = new Set(listChecks().map(({ name }) => name));
+    const addedChecks = [...new Map(this.#results.map((result) => [result.name, result])).values()]
+      .filter(({ name }) => !tableNames.has(name))
+      .flatMap(({ name, command }) => {
+        const sibling = checks.find(({ group }) => name.startsWith(`${group}/`));
+        return sibling === undefined ? [] : { ...sibling, name, command };
+      })
+      .filter((check) => this.#find(check).openFailure !== undefined);
+    const statuses = [...checks, ...addedChecks].map((check) => ({
+      name: check.name,
+      ...this.#getStatus(check),
+    }));
     const lines = [this.#formatHeading()];
     const counts = [];
     for (const state of states) {

@@ -73,8 +73,7 @@ export class Runner {
     mkdirSync(join(this.#scratchDir, "tmp"));
     chmodSync(this.#scratchDir, 0o755);
     chmodSync(join(this.#scratchDir, "tmp"), 0o1777);
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
-      process.on(signal, () => this.#interruption.abort());
+    for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => this.#interruption.abort());
     process.stdout.on("error", () => this.#interruption.abort());
 
     const otherChecks = pendingChecks.filter(({ name }) => name !== "install");
@@ -82,7 +81,8 @@ export class Runner {
       pendingChecks.filter((check) => !otherChecks.includes(check)),
       false,
     );
-    if (otherChecks.length > 0 && !this.#interruption.signal.aborted && !(await this.#build())) {
+    const { signal } = this.#interruption;
+    if (otherChecks.length > 0 && !signal.aborted && !(await this.#build()) && !signal.aborted) {
       print("== the build failed, so the remaining checks did not run");
       return this.#finish(1);
     }
@@ -128,12 +128,13 @@ export class Runner {
     return failed === 0;
   }
 
-  /** Nothing shows reliably what an existing build was made from, so a result is saved only for a new one. */
+  /** Nothing shows reliably what an existing build was made from, so a Git checkout is always built again. */
   #build() {
-    const isCommitted = typeof this.#savedResults.getInputs({ readsDocs: false }) !== "string";
-    const script = `node scripts/${isCommitted ? "bundle" : "buildIfNeeded"}.mjs`;
+    const script = existsSync(".git")
+      ? "rm -f dist/*.tsbuildinfo && node scripts/bundle.mjs"
+      : "node scripts/buildIfNeeded.mjs";
     const command = areDependenciesInstalled() ? script : `npm ci && ${script}`;
-    print(`== ${command}`);
+    print("== building");
     return this.#runSetup(command);
   }
 

@@ -128,7 +128,7 @@ const ciRows = `
 /**
  * @param {number} share The percentage of each loop's full duration, frame count or seed count.
  * @param {number} diffMinutes The duration of each run of the differential fuzzer.
- * @param {string[] | null} diffSeeds The seeds that replace three fixed ones and a random one.
+ * @param {string[]} diffSeeds
  * @returns {string}
  */
 function formatNightlyRows(share, diffMinutes, diffSeeds) {
@@ -138,9 +138,6 @@ function formatNightlyRows(share, diffMinutes, diffSeeds) {
   const each = (values, format) => values.map(format).join("\n");
   const [long, short] = [600, 300].map((seconds) => `--seconds ${scale(seconds)}`);
   const diffLimit = Math.ceil(diffMinutes) + 30;
-  const otherSeeds = diffSeeds ?? ["$RANDOM$RANDOM"];
-  /** @type {(seed: string) => string} */
-  const diff = (seed) => `npm run compat:diff -- --seed ${seed} --minutes ${diffMinutes}`;
   const with310 = "APACHE_VERSION=3.10.0";
   const locks = `${hosts} jdk17 mvn venv go | npx tsx compat/faults/locks/check.ts`;
   return `
@@ -156,8 +153,7 @@ simulate/mutants             | 330 | code | | npm run simulate:mutants
 simulate/coverage            | 330 | code | | npm run simulate:coverage
 mutants/differential         | 330 | code | ${apache} | npm run compat:mutants
 mutants/conditions           | 120 | code | | npx tsx test/simulation/conditions/mutate.ts
-${each(diffSeeds === null ? ["1", "2", "3"] : [], (seed) => `difference/seed-${seed} | ${diffLimit} | code | ${apache} | ${diff(seed)}`)}
-difference/other-seeds       | ${diffLimit * otherSeeds.length} | code | ${apache} | ${otherSeeds.map(diff).join(" && ")}
+${each(diffSeeds, (seed) => `difference/seed-${seed} | ${diffLimit} | code | ${apache} | npm run compat:diff -- --seed ${seed === "random" ? "$RANDOM$RANDOM" : seed} --minutes ${diffMinutes}`)}
 instructions/core            | 330 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline f51476d8
 
 matrix/default               | 120 | code | ${matrix} nft? | npm run compat:matrix
@@ -291,8 +287,8 @@ export function listChecks(env = {}) {
       throw new UserError(`${name}=${env[name]} is invalid; use a positive number below 10000`);
     return value;
   });
-  const diffSeeds = env["DIFF_SEEDS"] ? env["DIFF_SEEDS"].trim().split(/\s+/) : null;
-  if (diffSeeds?.some((seed) => !/^\d+$/.test(seed)))
+  const diffSeeds = (env["DIFF_SEEDS"] || "1 2 3 random").trim().split(/\s+/);
+  if (!diffSeeds.every((seed) => /^(?:\d+|random)$/.test(seed)))
     throw new UserError(`DIFF_SEEDS=${env["DIFF_SEEDS"]} is invalid; separate numbers with spaces`);
   const nightlyChecks = parseRows(formatNightlyRows(share, diffMinutes, diffSeeds)).map((check) => ({
     ...check,

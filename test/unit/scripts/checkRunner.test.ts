@@ -265,4 +265,12 @@ describe(".ci/run and npm run nightly", () => {
     expect(output).to.match(/the build failed[^]*\n2 passed, 1 failed, 0 skipped\n$/);
     expect([status, takeTrace()]).to.deep.equal([1, "install"]);
   });
+
+  it("lists the failure of a row that a variable has added", () => {
+    setTable(`a/seed-$SHARE | 1 | code | | ${pass}; test $SHARE = 100`);
+    const { status, output } = run("SHARE=7 nightly; nightly; nightly --status");
+    expect(output).to.include("to repeat it: SHARE=7 .ci/run a/seed-7");
+    expect(output).to.match(/== passed\n {2}a\/seed-100\n== failed\n {2}a\/seed-7 /);
+    expect(status).to.equal(1);
+  });
 });

@@ -37,8 +37,8 @@ describe("the table of checks", () => {
     expect(getCommand("kill/loop", {})).to.match(/--seconds 600$/);
     expect(getCommand("kill/loop", { SHARE: "25" })).to.match(/--seconds 150$/);
     expect(getCommand("kill/loop", { SHARE: "0.01" })).to.match(/--seconds 1$/);
-    expect(getCommand("difference/other-seeds", { DIFF_SEEDS: "7 8", DIFF_MINUTES: "5" })).to.match(
-      /seed 7 --minutes 5 && .*seed 8 --minutes 5$/,
+    expect(getCommand("difference/seed-7", { DIFF_SEEDS: "7 8", DIFF_MINUTES: "5" })).to.match(
+      /7 --minutes 5$/,
     );
     expect(() => listChecks({ SHARE: "0" })).to.throw("SHARE=0 is invalid");
     expect(() => listChecks({ DIFF_SEEDS: " " })).to.throw("is invalid");
