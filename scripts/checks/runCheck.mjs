@@ -29,13 +29,14 @@ export function findMissingFile(command) {
 }
 
 /**
- * Reads the last totals in a check's output: "N passed, N failed", or Mocha's summary.
+ * Reads the last totals in a check's output: "N passed, N failed", or the summary of Mocha or pytest.
  *
  * @param {string} output
  * @returns {{ passed: number, failed: number }}
  */
 function parseTotals(output) {
-  const pattern = /(\d+) passed, (\d+) failed|^ *(\d+) passing.*\n(?: *\d+ pending\n)?(?: *(\d+) failing)?/gm;
+  const pattern =
+    /(\d+) passed(?:, (\d+) failed| in )|^ *(\d+) passing.*\n(?: *\d+ pending\n)?(?: *(\d+) failing)?/gm;
   const [, passed, failed, passing, failing] = [...output.matchAll(pattern)].at(-1) ?? [];
   return { passed: Number(passed ?? passing ?? 0), failed: Number(failed ?? failing ?? 0) };
 }

@@ -7,7 +7,7 @@
 //            keeps the saved results of the "code" checks.
 //   needs    Outside tools from tools.mjs. If one is missing, the check is skipped. A tool that
 //            ends in "?" is installed if possible, but only a part of the check needs it.
-//   command  A Bash command that prints "N passed, N failed" or Mocha's summary.
+//   command  A Bash command that prints "N passed, N failed" or the summary of Mocha or pytest.
 import { UserError } from "../commands.mjs";
 
 /**

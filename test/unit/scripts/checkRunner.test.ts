@@ -114,6 +114,7 @@ describe(".ci/run and npm run nightly", () => {
       plain: [pass, "2 passed, 0 failed"],
       mocha: ["printf '1 passed, 7 failed\\n  3 passing (1 s)\\n  1 pending\\n'", "3 passed, 0 failed"],
       "mocha-failing": ["printf '  3 passing (1 s)\\n  1 pending\\n  2 failing\\n'", "3 passed, 2 failed"],
+      pytest: ["echo 16 passed in 10.73s", "16 passed, 0 failed"],
       silent: ["true", "0 passed, 1 failed"],
       empty: ["echo 0 passed, 0 failed", "0 passed, 1 failed"],
       "skips-itself": ["echo skipped: a download failed; echo 0 passed, 0 failed", "0 passed, 1 failed"],
@@ -129,7 +130,7 @@ describe(".ci/run and npm run nightly", () => {
     for (const [name, [, totals]] of Object.entries(cases))
       expect(output).to.include(`-- ${name}: ${totals}`);
     expect(output).to.include("stopped at its limit of 0.001 minutes\n-- hangs: 0 passed, 1 failed");
-    expect(output).to.match(/\n14 passed, 12 failed, 0 skipped\n$/);
+    expect(output).to.match(/\n30 passed, 12 failed, 0 skipped\n$/);
     expect(status).to.equal(1);
   });
 
