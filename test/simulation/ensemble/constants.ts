@@ -3,6 +3,9 @@ import type { SettingSampler } from "./settingSampler.ts";
 /**
  * Reduced values for the core's constants, keyed by path relative to src/core and then by name. They let a
  * run with a few hundred znodes exercise code paths that would otherwise require millions.
+ *
+ * The keys are pinned, because the value that a seed draws depends on the key. When a constant moves to
+ * another file, leave its entry as it is. See `findConstant`.
  */
 export const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
   "../../protocol/immutableBytes.ts": { minSharedBytes: [64] },
@@ -83,10 +86,7 @@ export const maxZxidCounterKey = "requests/pipeline/writePipeline.ts:maxZxidCoun
 /** Key of the limit on the bytes that a synchronizing learner passes to its disk at once. */
 export const syncQueueKey = "zab/learner/syncWithLeader.ts:maxQueuedBytes";
 
-/**
- * Overrides for the core's constants, keyed by `<file>:<name>`. Unlisted constants keep their original
- * values.
- */
+/** Overrides for the core's constants, by pinned key. Unlisted constants keep their original values. */
 export type ConstantOverrides = ReadonlyMap<string, number>;
 
 /**
@@ -96,15 +96,30 @@ export type ConstantOverrides = ReadonlyMap<string, number>;
  */
 declare const coreConstants: { key: string; original: number; set(value: number): void }[] | undefined;
 
+/**
+ * Returns the declaration that a pinned key stands for: the only constant with that name, wherever it is. The
+ * file in the key only distinguishes constants that have the same name.
+ */
+export function findConstant<T extends { readonly key: string }>(
+  pinnedKey: string,
+  declarations: readonly T[],
+): T {
+  const suffix = pinnedKey.slice(pinnedKey.indexOf(":"));
+  const matches = declarations.filter(({ key }) => key.endsWith(suffix));
+  const match = matches.length === 1 ? matches[0] : matches.find(({ key }) => key === pinnedKey);
+  if (match === undefined)
+    throw new Error(
+      `${matches.length} numeric constants in src/core match ${pinnedKey}: update constants.ts`,
+    );
+  return match;
+}
+
 export function sampleConstants(sampler: SettingSampler): ConstantOverrides {
   if (typeof coreConstants === "undefined") return new Map();
   const constants = new Map(sampler.pickFlag("catchUpFromLog", false) ? catchUpConstants : []);
-  const knownKeys = new Set(coreConstants.map(({ key }) => key));
   for (const [file, valuesByName] of Object.entries(reducedConstantValues))
     for (const [name, values] of Object.entries(valuesByName)) {
       const key = `${file}:${name}`;
-      if (!knownKeys.has(key))
-        throw new Error(`src/core/${file} has no numeric constant ${name}: update constants.ts`);
       const value = sampler.pick<number | null>(key, null, ...values);
       if (value !== null) constants.set(key, value);
     }
@@ -114,5 +129,6 @@ export function sampleConstants(sampler: SettingSampler): ConstantOverrides {
 /** Overrides the core's constants with these values until the next call. */
 export function applyConstants(constants: ConstantOverrides): void {
   if (typeof coreConstants === "undefined") return;
-  for (const constant of coreConstants) constant.set(constants.get(constant.key) ?? constant.original);
+  for (const constant of coreConstants) constant.set(constant.original);
+  for (const [key, value] of constants) findConstant(key, coreConstants).set(value);
 }
