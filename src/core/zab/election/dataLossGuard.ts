@@ -110,5 +110,5 @@ function getEvidence(zxid: bigint, peerEpoch: bigint): number {
  * operator may still recover that data. A voter without a database also sends zxid -1, but with epoch -1.
  */
 function isWithholdingData({ zxid, peerEpoch }: Candidate): boolean {
-  return zxid < 0n && peerEpoch !== -1n;
+  return zxid < 0n && !(zxid === -1n && peerEpoch === -1n);
 }

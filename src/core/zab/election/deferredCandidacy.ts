@@ -98,7 +98,7 @@ export class DeferredCandidacy {
     if (zxid !== -1n) this.#lookingSids.add(sid);
     // Never remove a server from `#unhealthySids`, because its later votes may carry another candidate's zxid
     // and epoch.
-    if (zxid === noVote || zxid === -1n || (zxid === 0n && peerEpoch === 0n)) this.#unhealthySids.add(sid);
+    if (zxid < 0n || (zxid === 0n && peerEpoch === 0n)) this.#unhealthySids.add(sid);
   }
 
   /**

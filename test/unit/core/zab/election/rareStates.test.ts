@@ -178,6 +178,26 @@ describe("a server with a digest mismatch", () => {
   });
 });
 
+describe("a voter that reports a zxid below -1", () => {
+  const vote = { zxid: -2n, peerEpoch: -1n };
+
+  it("is no candidate that a server with a digest mismatch waits for", () => {
+    const { election, receive } = start({ isSuspect: true });
+    for (const sid of [1n, 3n]) receive(sid, vote);
+    election.tick(deferralTimeoutMs);
+    expect(election.isCandidacyDeferred).to.equal(false);
+  });
+
+  it("may have data that an empty server waits for", () => {
+    const { election, receive } = start(empty);
+    for (const electionEpoch of [0n, 1n]) {
+      receive(1n, { electionEpoch });
+      receive(3n, { ...vote, electionEpoch });
+    }
+    expect(election.awaitedVoters).to.deep.equal([3n]);
+  });
+});
+
 describe("the support of a candidate", () => {
   /** Returns server 2 with the votes of server 1, and of server 4 from the proposed configuration. */
   function startWithQuorum() {
