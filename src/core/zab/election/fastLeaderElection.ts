@@ -212,7 +212,7 @@ export class FastLeaderElection {
   /** The voters whose different member list keeps this server from electing a candidate that has a quorum. */
   get conflictingVoters(): readonly bigint[] {
     const supporterSids = this.#roundVotes.getSupporters(this.#toVote(this.#proposal));
-    const sids = this.#memberListGuard.findConflictingVoters(supporterSids);
+    const sids = this.#memberListGuard.findConflictingVoters(supporterSids).sort((a, b) => Number(a - b));
     return sids.length > 0 && isQuorum(supporterSids, this.#configs) ? sids : [];
   }
 

@@ -308,6 +308,14 @@ describe("a server with an oracle that does not authorize it", () => {
 });
 
 describe("a server whose voters report another member list", () => {
+  it("lists the conflicting voters in the order of their IDs", () => {
+    const { election, receive } = start({}, { committed: createMajorityConfig([1n, 2n, 3n, 4n, 5n], 1n) });
+    const senderConfig = createMajorityConfig([4n, 5n], 1n);
+    for (const sid of [5n, 4n]) receive(sid, { zxid: 4n, senderConfig });
+    for (const sid of [1n, 3n]) receive(sid, { leader: 2n });
+    expect(election.conflictingVoters).to.deep.equal([4n, 5n]);
+  });
+
   it("does not drop a silent candidate that is a voter only in the proposed configuration", () => {
     const { election, receive } = start({}, { lastSeen: createMajorityConfig([2n, 4n], 2n) });
     receive(1n, { leader: 4n, senderConfig: createMajorityConfig([1n, 2n, 4n]) });
