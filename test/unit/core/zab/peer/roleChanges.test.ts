@@ -382,6 +382,17 @@ describe("a peer that has stopped", () => {
     expect(member.peer.state).to.equal(FOLLOWING);
   });
 
+  it("starts no election when a reload of its tree completes", () => {
+    const member = new TestPeer().follow();
+    let completeReload = noop;
+    override(member.peer.historyView, { reload: (done: () => void) => (completeReload = done) });
+    member.endRole({ isDirty: true });
+    member.drainDisk();
+    member.peer.stop();
+    completeReload();
+    expect(member.peer.state).to.equal(FOLLOWING);
+  });
+
   it("rejects a restore, whatever its role", () => {
     const member = new TestPeer().lead().establishLeader();
     const { leader } = member.peer;
