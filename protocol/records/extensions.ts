@@ -3,7 +3,7 @@
 // negotiated, and what ZooKeeper and earlier releases do with it.
 import { JuteReader } from "../jute/reader.ts";
 import { JuteWriter } from "../jute/writer.ts";
-import { notificationVersion, type Notification } from "./election.ts";
+import { notificationVersion } from "./election.ts";
 
 // ---- notifications ------------------------------------------------------------------------------
 
@@ -16,10 +16,6 @@ export const VoteVersion = {
   /** The sender's operator has accepted the loss of writes. */
   override: 0x4_0000 | notificationVersion,
 } as const;
-
-export function isPreVote({ version }: Notification): boolean {
-  return version === VoteVersion.preVoteRequest || version === VoteVersion.preVoteReply;
-}
 
 // ---- packet types -------------------------------------------------------------------------------
 

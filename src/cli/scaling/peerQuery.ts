@@ -1,4 +1,5 @@
 import { notificationVersion, PeerState, type Notification } from "../../../protocol/records/election.ts";
+import { decodeNotification, hasTree, noDatabaseZxid } from "../../core/zab/election/notifications.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { EnsembleConfig } from "../../server/config/serverConfig.ts";
@@ -35,7 +36,7 @@ export async function queryPeers(
       const reply = await queryPeer(ensemble, transport, server);
       const version = /^version=([0-9a-f]+)$/m.exec(reply?.config ?? "")?.[1];
       if (reply === null || version === undefined) return;
-      const hasData = reply.zxid !== -1n || reply.state !== PeerState.LOOKING;
+      const hasData = hasTree(decodeNotification(reply, null)) || reply.state !== PeerState.LOOKING;
       // A server without data votes for itself, so its vote reveals its ID. Ignore a reply from the wrong
       // server, which can happen with a stale DNS record.
       if (!hasData && version === "0" && reply.leader !== server.sid) return;
@@ -79,7 +80,7 @@ function queryPeer(
             onMalformedNotification: () => finish(null),
             onDrain: () => undefined,
           });
-          const vote = { leader: sid, zxid: -1n, electionEpoch: 0n, peerEpoch: 0n };
+          const vote = { leader: sid, zxid: noDatabaseZxid, electionEpoch: 0n, peerEpoch: 0n };
           connection.send({ ...vote, state: PeerState.LOOKING, version: notificationVersion, config: "" });
         },
       },

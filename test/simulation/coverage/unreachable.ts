@@ -25,7 +25,7 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "tree/dataTree.ts": ["findOversizedNodes"],
   },
   "Used only by four-letter commands, the AdminServer, metrics or unit tests": {
-    "zab/election/fastLeaderElection.ts": ["state", "logicalClock"],
+    "zab/election/fastLeaderElection.ts": ["logicalClock"],
     "zab/peer/quorumPeer.ts": ["state", "currentEpoch", "repairCount"],
     "requests/listablePath.ts": ["findListablePath"],
     "requests/zooKeeperServer.ts": ["recordFourLetterCommand", "recordFourLetterResponse"],

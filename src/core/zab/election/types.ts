@@ -104,14 +104,6 @@ export interface ElectionListener {
 }
 
 /**
- * A notification with the sender's parsed configuration. `senderConfig` is null if the configuration is
- * missing or invalid.
- */
-export interface ReceivedNotification extends Notification {
-  readonly senderConfig: ElectionConfig | null;
-}
-
-/**
  * Why a server may be missing writes that it has acknowledged. Synchronizing with a leader ends this state.
  * - `empty`: the server has never synchronized, or its disk was replaced.
  * - `lostLogs`: the log directory is missing or was replaced.

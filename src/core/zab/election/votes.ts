@@ -1,5 +1,5 @@
 import { PeerState } from "../../../../protocol/records/election.ts";
-import { isQuorum, type ElectionConfigs, type Vote } from "./types.ts";
+import type { ElectionConfigs, ElectionState, Vote } from "./types.ts";
 
 /**
  * Sentinel (Long.MIN_VALUE) for the leader, zxid and epoch in the vote of a server that cannot be elected.
@@ -8,6 +8,33 @@ export const noVote = -(2n ** 63n);
 
 /** The fields that are used to compare proposals. */
 export type Candidate = Pick<Vote, "leader" | "zxid" | "peerEpoch">;
+
+/** The placeholder proposal of a server that is not voting for any candidate yet. */
+export const noCandidate: Candidate = { leader: noVote, zxid: noVote, peerEpoch: noVote };
+
+/** Returns the candidate that a notification or vote proposes. */
+export function toCandidate({ leader, zxid, peerEpoch }: Candidate): Candidate {
+  return { leader, zxid, peerEpoch };
+}
+
+/** Returns true if this server is eligible to be elected. */
+export function canLead(
+  { sid, isEarlyCandidate = false }: ElectionState,
+  { committed }: ElectionConfigs,
+): boolean {
+  return isEarlyCandidate || committed.votingMembers.has(sid);
+}
+
+/** Returns a server's initial proposal, before it has received any votes. An observer's proposal is empty. */
+export function getInitialProposal(electionState: ElectionState, configs: ElectionConfigs): Candidate {
+  const { sid, isParticipant, lastLoggedZxid, currentEpoch, isEarlyCandidate = false } = electionState;
+  const hasLogPosition = isParticipant || isEarlyCandidate;
+  return {
+    leader: canLead(electionState, configs) ? sid : noVote,
+    zxid: hasLogPosition ? lastLoggedZxid : noVote,
+    peerEpoch: hasLogPosition ? currentEpoch : noVote,
+  };
+}
 
 /**
  * Returns true if `next` is the better proposal, comparing by epoch, then zxid, then server ID. A server with
@@ -25,6 +52,30 @@ export function isBetterCandidate(
 }
 
 /**
+ * Returns true if `next` is a better proposal than `current`. DIFFERS: a server that is not a voter in the
+ * committed configuration also supports candidates whose log is behind its own. A ZooKeeper server does not,
+ * so if the proposed configuration needs that server's vote, the election never completes. The elected leader
+ * later checks whether the transactions that it lacks could have been committed.
+ */
+export function isPreferred(
+  next: Candidate,
+  current: Candidate,
+  { committed, lastSeen }: ElectionConfigs,
+): boolean {
+  if (next.leader === noVote) return false;
+  const getWeight = (sid: bigint): number => committed.getWeight(sid) || (lastSeen?.getWeight(sid) ?? 0);
+  return isBetterCandidate(next, current.leader === noVote ? noCandidate : current, getWeight);
+}
+
+/** Returns true if this server has logged transactions that the candidate may lack. */
+export function isBehind(
+  { peerEpoch, zxid }: Candidate,
+  { currentEpoch, lastLoggedZxid }: ElectionState,
+): boolean {
+  return peerEpoch < currentEpoch || (peerEpoch === currentEpoch && zxid < lastLoggedZxid);
+}
+
+/**
  * Returns true if two votes are equivalent (Vote.equals).
  * - If either server is LOOKING, all fields must be equal.
  * - Servers that have finished their election agree if they follow the same leader in the same epoch. The
@@ -37,53 +88,4 @@ export function isSameVote(a: Vote, b: Vote): boolean {
     return a.zxid === b.zxid && a.electionEpoch === b.electionEpoch && a.peerEpoch === b.peerEpoch;
   if (a.version > 0 !== b.version > 0) return true;
   return a.peerEpoch === b.peerEpoch;
-}
-
-/**
- * Records the latest vote from each server. An election uses one tracker for the current round and another
- * for the votes of FOLLOWING and LEADING servers from any round.
- */
-export class VoteTracker {
-  readonly #voteBySid = new Map<bigint, Vote>();
-
-  put(sid: bigint, vote: Vote): void {
-    this.#voteBySid.set(sid, vote);
-  }
-
-  get(sid: bigint): Vote | undefined {
-    return this.#voteBySid.get(sid);
-  }
-
-  /** Returns the proposals of the servers that are LOOKING. */
-  getProposals(): Vote[] {
-    return [...this.#voteBySid.values()].filter(({ state }) => state === PeerState.LOOKING);
-  }
-
-  delete(sid: bigint): void {
-    this.#voteBySid.delete(sid);
-  }
-
-  clear(): void {
-    this.#voteBySid.clear();
-  }
-
-  /** Returns true if a quorum has cast the same vote as `vote`. */
-  hasQuorumFor(vote: Vote, configs: ElectionConfigs): boolean {
-    return isQuorum(this.getSupporters(vote), configs);
-  }
-
-  /** Returns the servers that have cast the same vote as `vote`. */
-  getSupporters(vote: Vote): ReadonlySet<bigint> {
-    const sids = new Set<bigint>();
-    for (const [sid, receivedVote] of this.#voteBySid) if (isSameVote(vote, receivedVote)) sids.add(sid);
-    return sids;
-  }
-
-  /**
-   * Returns true if server `sid` itself has reported that it is LEADING. Its followers' votes are not enough,
-   * because the leader may have failed since they voted.
-   */
-  isLeading(sid: bigint): boolean {
-    return this.#voteBySid.get(sid)?.state === PeerState.LEADING;
-  }
 }

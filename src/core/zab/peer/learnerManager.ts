@@ -1,7 +1,9 @@
-import { PeerState, type Notification } from "../../../../protocol/records/election.ts";
+import { PeerState } from "../../../../protocol/records/election.ts";
 import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
+import { isElected } from "../election/staleVotes.ts";
 import type { Vote } from "../election/types.ts";
+import type { VoterTable } from "../election/voters.ts";
 import { isMoreRecent, type StateSummary } from "../leader/epochAgreement.ts";
 import { Learner, type LearnerMaster } from "../learner/learner.ts";
 import { ObserverMaster } from "../observerMaster.ts";
@@ -11,6 +13,7 @@ import type { ConfigStore } from "./configStore.ts";
 import { ObserverMasterList, ObserverMasterRole } from "./observerMasterSelection.ts";
 import type { PeerOptions } from "./options.ts";
 import type { PeerIo } from "./peerIo.ts";
+import type { PeerRole } from "./peerRole.ts";
 import type { PeerHistory } from "./peerTxnHistory.ts";
 
 /**
@@ -31,6 +34,8 @@ export interface LearnerManagerDeps {
   readonly history: PeerHistory;
   readonly io: PeerIo;
   readonly clock: Clock;
+  readonly role: PeerRole;
+  readonly voters: VoterTable;
   readonly roleListener: RoleListener;
 }
 
@@ -44,7 +49,6 @@ export class LearnerManager {
   readonly #conflictDetector: ConfigConflictDetector;
   readonly #observerMasterList: ObserverMasterList;
   readonly #observerMasterRole: ObserverMasterRole;
-  #learner: Learner | null = null;
   /** The leader's epoch and last zxid at the time it was elected. */
   #electedLeaderState: StateSummary = { currentEpoch: -1, lastZxid: 0n };
   #isAheadOfLeader = false;
@@ -59,8 +63,6 @@ export class LearnerManager {
   #failedAttemptCount = 0;
   /** The vote that started the current or last attempt. */
   #vote: Vote | null = null;
-  /** The members that have sent no notification since their election connection was lost. */
-  readonly #disconnectedSids = new Set<bigint>();
 
   constructor(deps: LearnerManagerDeps, random: () => number, conflictDetector: ConfigConflictDetector) {
     const { options, history, config, io, clock } = deps;
@@ -69,16 +71,6 @@ export class LearnerManager {
     this.#conflictDetector = conflictDetector;
     this.#observerMasterList = new ObserverMasterList(random);
     this.#observerMasterRole = new ObserverMasterRole(options, history, config, io, clock);
-  }
-
-  /** The current learner, or null if this server is not following or observing. */
-  get learner(): Learner | null {
-    return this.#learner;
-  }
-
-  /** ID of the learner master (the leader or an observer master), or null if this server is not a learner. */
-  get masterSid(): bigint | null {
-    return this.#learner?.master.sid ?? null;
   }
 
   /**
@@ -107,14 +99,14 @@ export class LearnerManager {
    * @param hasAbstained Whether this server may be missing writes and did not vote for the leader.
    */
   start(leaderSid: bigint, vote: Vote, hasAbstained: boolean): void {
-    const { options, io, config, history, clock, roleListener } = this.#deps;
+    const { options, io, config, history, clock, role, voters, roleListener } = this.#deps;
     const { sid, tickTimeMs, initLimit, syncLimit, connectLimit, connectDelayMs, maxJuteLength } = options;
     const { isParticipant, committed, lastSeen } = config;
     const { epochs, lastZxid } = history.data;
     const master = this.#findMaster(leaderSid);
-    const role = isParticipant ? "FOLLOWING" : "OBSERVING";
+    const state = isParticipant ? "FOLLOWING" : "OBSERVING";
     const masterSuffix = master.port === "quorum" ? "" : `, syncing from observer master ${master.sid}`;
-    io.report("info", `${role}: the leader is server ${leaderSid}${masterSuffix}`);
+    io.report("info", `${state}: the leader is server ${leaderSid}${masterSuffix}`);
     // DIFFERS: Apache ZooKeeper always waits for initLimit. A server that can send but not receive may win an
     // election, and then no write commits until its followers time out. The first attempt therefore uses a
     // shorter timeout. Later attempts use initLimit, so that a slow leader can still succeed.
@@ -142,7 +134,7 @@ export class LearnerManager {
       roleListener,
       () => clock.monotonicMs,
     );
-    this.#learner = learner;
+    role.becomeLearner(learner);
     this.#isAheadOfLeader = false;
     this.#electedLeaderState = { currentEpoch: Number(vote.peerEpoch), lastZxid: vote.zxid };
     // A new leader may need this server for its quorum, so the first attempt with it has no backoff.
@@ -150,27 +142,21 @@ export class LearnerManager {
     const shouldBackOff = !isNewLeader && this.#failedAttemptCount >= failuresBeforeBackoff;
     this.#vote = vote;
     learner.start(Math.max(master.delayMs, shouldBackOff ? tickTimeMs / 2 : 0), isNewLeader);
-    if (this.#isElectedLeader(leaderSid) && this.#disconnectedSids.has(leaderSid)) learner.suspectLeader();
+    if (this.#isElectedLeader(leaderSid) && voters.get(leaderSid).connection.isLost) learner.suspectLeader();
   }
 
   onElectionConnectionLost(sid: bigint): void {
-    if (this.#deps.config.lastSeen.servers.has(sid)) this.#disconnectedSids.add(sid);
-    if (this.#isElectedLeader(sid)) this.#learner?.suspectLeader();
+    if (this.#isElectedLeader(sid)) this.#deps.role.learner?.suspectLeader();
   }
 
-  onNotification(sid: bigint, { state, electionEpoch }: Notification): void {
-    this.#disconnectedSids.delete(sid);
+  onVote(sid: bigint, { state, electionEpoch }: Vote): void {
     const isLaterRound = this.#vote !== null && electionEpoch > this.#vote.electionEpoch;
     if (state === PeerState.LOOKING && isLaterRound && this.#isElectedLeader(sid))
-      this.#learner?.suspectLeader();
+      this.#deps.role.learner?.suspectLeader();
   }
 
-  /**
-   * False for a leader that a reconfiguration has designated (round -1). A reconfiguration closes the
-   * election connections, and a new connection can repeat an older notification.
-   */
   #isElectedLeader(sid: bigint): boolean {
-    return sid === this.#vote?.leader && this.#vote.electionEpoch !== -1n;
+    return sid === this.#vote?.leader && isElected(this.#vote);
   }
 
   /**
@@ -205,13 +191,12 @@ export class LearnerManager {
 
   /** Called when this server is established as a follower and can start accepting observers. */
   onFollowing(server: ZooKeeperServer, epoch: number): void {
-    if (this.#learner !== null) this.#observerMasterRole.start(server, epoch, this.#learner);
+    const { learner } = this.#deps.role;
+    if (learner !== null) this.#observerMasterRole.start(server, epoch, learner);
   }
 
   /** Cleans up after the learner fails or loses its connection. */
-  onLearnerEnd(reason: string): void {
-    const learner = this.#learner;
-    if (learner === null) return;
+  onLearnerEnd(learner: Learner, reason: string): void {
     const { config, io } = this.#deps;
     const isEstablished = learner.server !== null;
     if (!isEstablished) this.#failedAttemptCount++;
@@ -223,7 +208,6 @@ export class LearnerManager {
         config.committed,
         learner.hasReceivedEpoch,
       );
-    this.#learner = null;
     this.#observerMasterRole.stop(reason);
     io.master.disconnect();
   }
@@ -240,10 +224,9 @@ export class LearnerManager {
   }
 
   /** Stops following or observing on server shutdown. No further election is started. */
-  stop(): void {
+  stop(learner: Learner): void {
     this.#observerMasterRole.stop("the server is stopping");
-    if (this.#learner !== null) this.#deps.io.master.disconnect();
-    this.#learner?.stop();
-    this.#learner = null;
+    this.#deps.io.master.disconnect();
+    learner.stop();
   }
 }

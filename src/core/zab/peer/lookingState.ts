@@ -5,14 +5,21 @@ import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import { RepairCooldown } from "../../storage/automaticRepair.ts";
 import { FastLeaderElection } from "../election/fastLeaderElection.ts";
-import { VoteSender } from "../election/formerLeaderVoteDelay.ts";
+import {
+  decodeNotification,
+  encodeMissingTree,
+  type ReceivedNotification,
+} from "../election/notifications.ts";
 import type { ElectionListener, ElectionState, Vote } from "../election/types.ts";
+import { VoteSender } from "../election/voteDelivery.ts";
+import type { VoterTable } from "../election/voters.ts";
 import { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { ConfigStore } from "./configStore.ts";
 import { ElectionMetrics } from "./electionMetrics.ts";
 import type { LearnerManager } from "./learnerManager.ts";
 import type { PeerOptions } from "./options.ts";
 import type { PeerIo } from "./peerIo.ts";
+import type { PeerRole } from "./peerRole.ts";
 import type { PeerHistory } from "./peerTxnHistory.ts";
 import { ReadOnlyService, type CommitTracker } from "./readOnlyMode.ts";
 
@@ -66,8 +73,6 @@ const earlyCandidacyTicks = 2;
 
 /** Callbacks from leader election to the peer that owns it. */
 export interface LookingStateListener {
-  /** Whether the peer is currently a leader or a learner. No election may start while this is true. */
-  readonly hasRole: boolean;
   /**
    * Called when the election ends. This server becomes the leader, or a learner of the leader named in
    * `vote`.
@@ -89,6 +94,8 @@ interface LookingStateDeps {
   readonly history: PeerHistory;
   readonly io: PeerIo;
   readonly clock: Clock;
+  readonly role: PeerRole;
+  readonly voters: VoterTable;
   readonly learnerManager: LearnerManager;
   readonly electionMetrics: ElectionMetrics;
   readonly commitTracker: CommitTracker;
@@ -123,6 +130,7 @@ export class LookingState {
     this.#listener = listener;
     this.voteSender = new VoteSender(tickTimeMs, (sid, vote) => io.network.notify(sid, vote));
     this.election = new FastLeaderElection(
+      deps.voters,
       this.#getElectionState(),
       config.electionConfigs,
       this.#createElectionListener(),
@@ -133,9 +141,10 @@ export class LookingState {
       },
     );
     this.repairCooldown = new RepairCooldown(history.data, (message) => io.report("error", message), clock);
-    this.#readOnlyService = new ReadOnlyService(readOnlyModeEnabled, tickTimeMs, io, () =>
-      history.data.dropSuspendedClients("timeout"),
-    );
+    this.#readOnlyService = new ReadOnlyService(readOnlyModeEnabled, tickTimeMs, io, () => {
+      assert(!history.needsSnapshot, "read-only mode must not serve a tree with a digest mismatch");
+      history.data.dropSuspendedClients("timeout");
+    });
   }
 
   get nextDueMs(): number {
@@ -179,17 +188,24 @@ export class LookingState {
     );
   }
 
+  get isReadOnly(): boolean {
+    return this.#readOnlyService.isServing;
+  }
+
   /** Called when this server stops serving clients as a leader or learner. */
   onRoleEnd(server: ZooKeeperServer): void {
     this.#readOnlyService.onRoleEnd(server);
   }
 
-  /** Handles a notification from `sid`. The caller must call `applyDecision` afterward. */
-  handleNotification(sid: bigint, notification: Notification): void {
-    const { clock } = this.#deps;
-    this.voteSender.onNotificationReceived(clock.monotonicMs);
-    const senderConfig = this.#configCache.parse(notification.config);
-    this.election.handleNotification(sid, { ...notification, senderConfig }, clock.monotonicMs);
+  decode(notification: Notification): ReceivedNotification {
+    return decodeNotification(notification, this.#configCache.parse(notification.config));
+  }
+
+  /** Handles a vote from `sid`. The caller must call `applyDecision` afterward. */
+  handleVote(sid: bigint, vote: ReceivedNotification): void {
+    const nowMs = this.#deps.clock.monotonicMs;
+    this.voteSender.onNotificationReceived(nowMs);
+    this.election.handleNotification(sid, vote, nowMs);
   }
 
   /** Runs the timers that are due. The caller must call `applyDecision` afterward. */
@@ -219,7 +235,7 @@ export class LookingState {
     }
     // Stop read-only mode if this server may have lost data, because it would report existing znodes as
     // missing.
-    if (!this.#listener.hasRole && this.election.awaitedVoters.length > 0) this.#readOnlyService.stop();
+    if (!this.#deps.role.isActive && this.election.awaitedVoters.length > 0) this.#readOnlyService.stop();
     const decision = this.#decision;
     if (decision === null) return;
     this.#decision = null;
@@ -242,7 +258,8 @@ export class LookingState {
   /** Starts an election. The caller must call `applyDecision` afterward. */
   startElection(): void {
     const { options, config, history, io, clock, learnerManager, electionMetrics } = this.#deps;
-    assert(!this.#listener.hasRole, "election started before the previous role ended");
+    assert(this.#deps.role.name === "looking", "election started before the previous role ended");
+    assert(history.isAllLogged, "election started while transactions are unsynced");
     this.#nextElectionMs = this.repairCooldown.getEarliestElectionMs();
     if (this.#nextElectionMs > clock.monotonicMs) return this.election.pause();
     this.#nextElectionMs = Number.POSITIVE_INFINITY;
@@ -273,10 +290,8 @@ export class LookingState {
     const { options, config, history, learnerManager, commitTracker } = this.#deps;
     const { data, needsSnapshot } = history;
     const state = { sid: options.sid, isParticipant: config.isParticipant, dataLoss: data.dataLoss };
-    // As in ZooKeeper, a server without a database reports -1 for both. Epoch 0 tells the other voters that
-    // an operator may still recover this server's data.
-    if (state.dataLoss === "noDatabase") return { ...state, lastLoggedZxid: -1n, currentEpoch: -1n };
-    if (state.dataLoss === "corrupt") return { ...state, lastLoggedZxid: -1n, currentEpoch: 0n };
+    const missingTree = encodeMissingTree(state.dataLoss);
+    if (missingTree !== null) return { ...state, ...missingTree };
     return {
       ...state,
       lastLoggedZxid: commitTracker.lastLoggedZxid,

@@ -45,6 +45,10 @@ export class ReadOnlyService {
     return this.#startMs;
   }
 
+  get isServing(): boolean {
+    return this.#server !== null;
+  }
+
   /** Called when this server stops serving as a leader or learner, which ends its local sessions. */
   onRoleEnd(server: ZooKeeperServer): void {
     if (this.#gracePeriodMs === Number.POSITIVE_INFINITY) return;

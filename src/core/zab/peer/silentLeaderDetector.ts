@@ -1,14 +1,16 @@
-import { notificationVersion, PeerState, type Notification } from "../../../../protocol/records/election.ts";
+import { notificationVersion, PeerState } from "../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../protocol/records/extensions.ts";
 import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { FastLeaderElection } from "../election/fastLeaderElection.ts";
+import type { ReceivedNotification } from "../election/notifications.ts";
+import type { PreVoteSeries, VoterTable } from "../election/voters.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { Learner } from "../learner/learner.ts";
 import type { ConfigStore } from "./configStore.ts";
-import type { LearnerManager } from "./learnerManager.ts";
 import type { PeerOptions } from "./options.ts";
 import type { PeerIo } from "./peerIo.ts";
+import type { PeerRole } from "./peerRole.ts";
 
 /** Pre-votes start at half of the timeout and repeat every quarter, so the third marks its end. */
 const preVotesUntilTimeout = 3;
@@ -19,18 +21,13 @@ const preVotesUntilTimeout = 3;
  */
 const maxProbeMs = 400;
 
-/** When the first and the last of a voter's uninterrupted pre-votes arrived. */
-interface PreVoteSeries {
-  readonly firstMs: number;
-  readonly lastMs: number;
-}
-
 interface SilentLeaderDetectorDeps {
   readonly options: PeerOptions;
   readonly config: ConfigStore;
   readonly io: PeerIo;
   readonly clock: Clock;
-  readonly learnerManager: LearnerManager;
+  readonly role: PeerRole;
+  readonly voters: VoterTable;
   readonly election: FastLeaderElection;
 }
 
@@ -41,15 +38,12 @@ interface SilentLeaderDetectorDeps {
  */
 export class SilentLeaderDetector {
   readonly #deps: SilentLeaderDetectorDeps;
-  readonly #preVotesBySid = new Map<bigint, PreVoteSeries>();
   /** The latest period in which the leader sent nothing for half of the timeout. */
   #silence = { startMs: -Infinity, nextPreVoteMs: Infinity, preVoteCount: 0 };
   /** The leader that this server has left early, until the election ends. */
   #abandonedLeaderSid: bigint | null = null;
   /** Until this time, servers that still wait for a replaced leader may be serving clients. */
   #formerEpochEndMs = -Infinity;
-  /** The members that have closed their election connections since that leader was left. */
-  readonly #stoppedSids = new Set<bigint>();
   /** Until the disk has responded quickly, this server does not agree to an election. */
   #isProbingDisk = false;
 
@@ -58,7 +52,7 @@ export class SilentLeaderDetector {
   }
 
   get nextDueMs(): number {
-    const { learner } = this.#deps.learnerManager;
+    const { learner } = this.#deps.role;
     if (learner === null) return Infinity;
     const { silentSinceMs } = learner;
     if (silentSinceMs === this.#silence.startMs) return this.#silence.nextPreVoteMs;
@@ -66,7 +60,7 @@ export class SilentLeaderDetector {
   }
 
   tick(): void {
-    const { learner } = this.#deps.learnerManager;
+    const { learner } = this.#deps.role;
     const nowMs = this.#deps.clock.monotonicMs;
     if (learner === null || nowMs < this.nextDueMs) return;
     // Count pre-votes instead of time, so that a server that was itself paused can read its input first.
@@ -82,16 +76,15 @@ export class SilentLeaderDetector {
     this.#leaveIfQuorumAgrees(learner);
   }
 
-  handlePreVote(sid: bigint, preVote: Notification): void {
-    const { options, config, clock, learnerManager } = this.#deps;
+  handlePreVote(sid: bigint, preVote: ReceivedNotification): void {
+    const { options, config, clock, role, voters } = this.#deps;
     if (options.leaderTimeoutMs === 0) return;
-    if (preVote.version === VoteVersion.preVoteRequest && !this.#isProbingDisk)
-      this.#replyIfAgreed(sid, preVote);
-    const { learner } = learnerManager;
+    if (preVote.kind === "preVoteRequest" && !this.#isProbingDisk) this.#replyIfAgreed(sid, preVote);
+    const { learner } = role;
     if (learner === null || !config.committed.votingMembers.has(sid)) return;
     const nowMs = clock.monotonicMs;
     const firstMs = this.#getRecentPreVotes(sid, learner)?.firstMs ?? nowMs;
-    this.#preVotesBySid.set(sid, { firstMs, lastMs: nowMs });
+    voters.update(sid).process.preVotes = { firstMs, lastMs: nowMs };
     // A later epoch shows that a quorum has already replaced the leader.
     if (preVote.peerEpoch > learner.epoch && this.#getPreVoteCount(learner) >= preVotesUntilTimeout)
       this.#leave(learner, `server ${sid} has a newer leader`);
@@ -122,7 +115,8 @@ export class SilentLeaderDetector {
 
   /** A member that stops also closes its client connections, so its clients no longer wait there. */
   onConnectionLost(sid: bigint): void {
-    if (this.#deps.config.committed.servers.has(sid)) this.#stoppedSids.add(sid);
+    const { config, voters } = this.#deps;
+    if (config.committed.servers.has(sid)) voters.update(sid).process.hasStopped = true;
   }
 
   /**
@@ -130,10 +124,11 @@ export class SilentLeaderDetector {
    * has stopped.
    */
   withdrawExtensionIfPossible({ learners, server }: Leader): void {
-    const { options, config, clock } = this.#deps;
+    const { options, config, clock, voters } = this.#deps;
     if (server === null || this.#formerEpochEndMs <= clock.monotonicMs) return;
     for (const sid of config.committed.servers.keys())
-      if (sid !== options.sid && learners.get(sid)?.isServing !== true && !this.#stoppedSids.has(sid)) return;
+      if (sid !== options.sid && learners.get(sid)?.isServing !== true && !voters.get(sid).process.hasStopped)
+        return;
     this.#formerEpochEndMs = -Infinity;
     for (const sessionId of server.timeouts.keys()) {
       const session = server.sessions.get(sessionId);
@@ -147,12 +142,12 @@ export class SilentLeaderDetector {
    * election also waits for the probe, because it requires an idle disk.
    */
   #probeDisk(learner: Learner): void {
-    const { io, clock, learnerManager } = this.#deps;
+    const { io, clock, role } = this.#deps;
     const startMs = clock.monotonicMs;
     this.#isProbingDisk = true;
     io.disk.probe(() => {
       this.#isProbingDisk = false;
-      const isStillSilent = learner === learnerManager.learner && this.#getPreVoteCount(learner) > 0;
+      const isStillSilent = learner === role.learner && this.#getPreVoteCount(learner) > 0;
       if (isStillSilent && clock.monotonicMs - startMs > maxProbeMs) this.#probeDisk(learner);
     });
   }
@@ -169,9 +164,9 @@ export class SilentLeaderDetector {
   }
 
   #getRecentPreVotes(sid: bigint, learner: Learner): PreVoteSeries | null {
-    const series = this.#preVotesBySid.get(sid);
+    const series = this.#deps.voters.get(sid).process.preVotes;
     const recentMs = this.#deps.clock.monotonicMs - this.#getTimeoutMs(learner) / 2;
-    return series !== undefined && series.lastMs >= recentMs ? series : null;
+    return series !== null && series.lastMs >= recentMs ? series : null;
   }
 
   #sendToVoters(version: number): void {
@@ -180,10 +175,10 @@ export class SilentLeaderDetector {
       if (sid !== options.sid && sid !== election.currentVote.leader) election.sendVote(sid, version);
   }
 
-  #replyIfAgreed(sid: bigint, { leader, peerEpoch }: Notification): void {
-    const { election, learnerManager } = this.#deps;
+  #replyIfAgreed(sid: bigint, { leader, peerEpoch }: ReceivedNotification): void {
+    const { election, role } = this.#deps;
     const { state, currentVote } = election;
-    const { learner } = learnerManager;
+    const { learner } = role;
     if (state === PeerState.LOOKING) this.#recordEarlyElection();
     const hasSameLeader =
       state !== PeerState.LOOKING && currentVote.leader === leader && currentVote.peerEpoch <= peerEpoch;
@@ -216,6 +211,7 @@ export class SilentLeaderDetector {
   #recordEarlyElection(): void {
     const { syncLimit, tickTimeMs, leaderTimeoutMs } = this.#deps.options;
     this.#formerEpochEndMs = this.#deps.clock.monotonicMs + syncLimit * tickTimeMs - leaderTimeoutMs;
-    this.#stoppedSids.clear();
+    const { voters } = this.#deps;
+    for (const sid of voters.sids) voters.update(sid).process.hasStopped = false;
   }
 }

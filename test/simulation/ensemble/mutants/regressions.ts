@@ -52,7 +52,7 @@ export const regressionMutants: Mutants = {
       },
       {
         file: "zab/election/deferredCandidacy.ts",
-        before: "if (this.#electionState.hasOverride === true) return true;",
+        before: "if (local.hasOverride === true) return true;",
         after: "return true;",
       },
     ],
@@ -98,7 +98,7 @@ export const regressionMutants: Mutants = {
       {
         file: "zab/election/dataLossGuard.ts",
         before: "if (dataLoss === null)",
-        after: "if (lastLoggedZxid !== -1n)",
+        after: "if (lastLoggedZxid !== noDatabaseZxid)",
       },
     ],
   },
@@ -115,7 +115,7 @@ export const regressionMutants: Mutants = {
     patches: [
       {
         file: "zab/election/dataLossGuard.ts",
-        before: "if (this.canBeOldVote(sid, vote.electionEpoch))",
+        before: "if (canBeRepeatedVote(voter, vote.electionEpoch))",
         after: "if (false)",
       },
     ],
@@ -129,8 +129,10 @@ export const regressionMutants: Mutants = {
     patches: [
       {
         file: "zab/election/fastLeaderElection.ts",
-        before: "this.#isFinalizing = true;",
-        after: "this.#isFinalizing = this.#latestLeaderBySid.size >= getVoters(this.#configs).size - 1;",
+        before: "return;\n    this.#becomeFinalizing(nowMs);",
+        after:
+          "return;\nconst heardSids = this.#voters.filter(({ election }) => election.latestLeader !== null);\n" +
+          "if (heardSids.length >= getVoters(this.#configs).size - 1) this.#becomeFinalizing(nowMs);",
       },
     ],
   },

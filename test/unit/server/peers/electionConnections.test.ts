@@ -10,6 +10,8 @@ import {
   PeerState,
 } from "../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../src/core/zab/election/fastLeaderElection.ts";
+import { decodeNotification } from "../../../../src/core/zab/election/notifications.ts";
+import { VoterTable } from "../../../../src/core/zab/election/voters.ts";
 import { ElectionConnections } from "../../../../src/server/peers/electionConnections.ts";
 import { PeerTransport, type DialTarget } from "../../../../src/server/peers/transport.ts";
 import { UnidentifiedConnections } from "../../../../src/server/peers/unidentifiedConnections.ts";
@@ -469,6 +471,7 @@ async function startVoter(
   const decision = new Promise<[PeerState, bigint]>((resolve) => (resolveDecision = resolve));
   const endpoint = new TestEndpoint(sid);
   const election = new FastLeaderElection(
+    new VoterTable(),
     electionState,
     configs,
     {
@@ -493,7 +496,7 @@ async function startVoter(
     );
   };
   endpoint.onNotification = (from, notification) => {
-    election.handleNotification(from, { ...notification, senderConfig: null }, performance.now());
+    election.handleNotification(from, decodeNotification(notification, null), performance.now());
     scheduleTick();
   };
   await endpoint.listen();

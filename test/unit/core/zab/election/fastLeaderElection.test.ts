@@ -6,6 +6,8 @@ import {
 } from "../../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
+import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import type {
   DataLossReason,
   ElectionConfig,
@@ -60,6 +62,7 @@ class TestPeer {
     this.#config = config;
     this.#isParticipant = isParticipant;
     this.election = new FastLeaderElection(
+      new VoterTable(),
       this.#getElectionState(),
       { committed: config, lastSeen: null },
       {
@@ -112,7 +115,7 @@ class TestPeer {
   ): void {
     const defaults = { leader: from, zxid: 5n, electionEpoch: 1n, peerEpoch: 1n, state: PeerState.LOOKING };
     const notification = { ...defaults, version: notificationVersion, config: "", ...vote };
-    this.election.handleNotification(from, { ...notification, senderConfig }, nowMs);
+    this.election.handleNotification(from, decodeNotification(notification, senderConfig), nowMs);
   }
 }
 
@@ -627,6 +630,7 @@ describe("FastLeaderElection", () => {
     };
     const configs = { committed: threeVoterConfig, lastSeen: createMajorityConfig([3n, 4n, 5n], 8n) };
     const election = new FastLeaderElection(
+      new VoterTable(),
       electionState,
       configs,
       {
@@ -663,6 +667,7 @@ describe("FastLeaderElection", () => {
     };
     const configs = { committed: threeVoterConfig, lastSeen: createMajorityConfig([1n, 3n], 8n) };
     const election = new FastLeaderElection(
+      new VoterTable(),
       electionState,
       configs,
       {

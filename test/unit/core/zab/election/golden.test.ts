@@ -2,6 +2,8 @@ import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { Notification, PeerState } from "../../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
+import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import { noVote } from "../../../../../src/core/zab/election/votes.ts";
 import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import { createMajorityConfig } from "./simulatedEnsemble.ts";
@@ -70,6 +72,7 @@ function replayElection(
   const decisions: string[] = [];
   const configs = { committed: config, lastSeen: null };
   const election = new FastLeaderElection(
+    new VoterTable(),
     electionState,
     configs,
     {
@@ -89,7 +92,7 @@ function replayElection(
   for (const { ms, from, to, body } of relevantFrames) {
     election.tick(ms);
     if (to === sid)
-      election.handleNotification(from, { ...Notification.decode(body), senderConfig: null }, ms);
+      election.handleNotification(from, decodeNotification(Notification.decode(body), null), ms);
   }
   election.tick((relevantFrames.at(-1)?.ms ?? 0) + 1000);
   return { sent: sentBySid, decisions };

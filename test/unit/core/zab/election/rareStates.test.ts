@@ -7,10 +7,12 @@ import {
 } from "../../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
+import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import type {
+  ElectionConfig,
   ElectionConfigs,
   ElectionState,
-  ReceivedNotification,
 } from "../../../../../src/core/zab/election/types.ts";
 import { noVote } from "../../../../../src/core/zab/election/votes.ts";
 import { Oracle } from "../../../../../src/core/zab/quorum/oracle.ts";
@@ -42,6 +44,7 @@ function start(
   const sent: Notification[] = [];
   const ignore = () => undefined;
   const election = new FastLeaderElection(
+    new VoterTable(),
     state,
     configs,
     {
@@ -55,10 +58,15 @@ function start(
   );
   const restart = (nowMs: number, changes: Partial<ElectionState> = {}) =>
     election.startElection({ ...state, ...changes }, configs, nowMs);
-  const receive = (sid: bigint, vote: Partial<ReceivedNotification> = {}, nowMs = 0) => {
+  const receive = (
+    sid: bigint,
+    vote: Partial<Notification & { senderConfig: ElectionConfig }> = {},
+    nowMs = 0,
+  ) => {
     const defaults = { state: LOOKING, leader: sid, zxid: 5n, peerEpoch: 1n, electionEpoch: 1n };
-    const envelope = { version: notificationVersion, config: "", senderConfig: null };
-    election.handleNotification(sid, { ...defaults, ...envelope, ...vote }, nowMs);
+    const envelope = { version: notificationVersion, config: "" };
+    const received = decodeNotification({ ...defaults, ...envelope, ...vote }, vote.senderConfig ?? null);
+    election.handleNotification(sid, received, nowMs);
   };
   const joinServer3 = () => {
     receive(1n, { state: FOLLOWING, leader: 3n });

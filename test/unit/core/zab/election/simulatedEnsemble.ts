@@ -1,5 +1,7 @@
 import { PeerState, type Notification } from "../../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
+import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import type { ElectionConfig, Vote } from "../../../../../src/core/zab/election/types.ts";
 import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import type { SeededRandom } from "../../../../simulation/random.ts";
@@ -158,7 +160,7 @@ export class SimulatedEnsemble {
     this.#pendingDeliveries = this.#pendingDeliveries.filter((delivery) => delivery.atMs > atMs);
     for (const { from, to, notification } of dueDeliveries) {
       const target = this.voters.find(({ sid, isUp }) => sid === to && isUp);
-      target?.election.handleNotification(from, { ...notification, senderConfig: null }, atMs);
+      target?.election.handleNotification(from, decodeNotification(notification, null), atMs);
     }
     for (const voter of this.voters) {
       if (voter.isUp) voter.election.tick(atMs);
@@ -193,6 +195,7 @@ export class SimulatedEnsemble {
   #createElection(sid: bigint, zxid: bigint, epoch: bigint, isParticipant: boolean): FastLeaderElection {
     const electionState = { sid, isParticipant, lastLoggedZxid: zxid, currentEpoch: epoch, dataLoss: null };
     return new FastLeaderElection(
+      new VoterTable(),
       electionState,
       { committed: this.#config, lastSeen: null },
       {

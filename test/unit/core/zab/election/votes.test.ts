@@ -1,7 +1,9 @@
 import { expect } from "chai";
 import { PeerState } from "../../../../../protocol/records/election.ts";
+import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
 import type { Vote } from "../../../../../src/core/zab/election/types.ts";
-import { isSameVote, VoteTracker } from "../../../../../src/core/zab/election/votes.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
+import { isSameVote } from "../../../../../src/core/zab/election/votes.ts";
 
 const proposal: Vote = {
   leader: 3n,
@@ -25,11 +27,20 @@ describe("two votes for the same leader", () => {
     });
 });
 
-describe("VoteTracker", () => {
+describe("VoterTable", () => {
+  const decode = (vote: Vote) => decodeNotification({ ...vote, config: "" }, null);
+
   it("does not offer the leader in a FOLLOWING reply as a proposal", () => {
-    const tracker = new VoteTracker();
-    tracker.put(1n, reply);
-    tracker.put(2n, proposal);
-    expect(tracker.getProposals()).to.deep.equal([proposal]);
+    const voters = new VoterTable();
+    voters.update(1n).round.vote = decode(reply);
+    voters.update(2n).round.vote = decode(proposal);
+    expect(voters.getProposals()).to.deep.equal([decode(proposal)]);
+  });
+
+  it("keeps no record of a server that is not a member", () => {
+    const voters = new VoterTable();
+    voters.onNotification(7n, decode(proposal), false, 0);
+    voters.onConnectionLost(7n, false);
+    expect([...voters.sids]).to.deep.equal([]);
   });
 });

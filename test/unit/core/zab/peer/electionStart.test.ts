@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { PeerState } from "../../../../../protocol/records/election.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import { LookingState } from "../../../../../src/core/zab/peer/lookingState.ts";
+import { PeerRole } from "../../../../../src/core/zab/peer/peerRole.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 import { ZabraError } from "../../../../../src/util/zabraError.ts";
 import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
@@ -22,7 +24,7 @@ function setUp({
     epochs: { current: dataLoss === null ? 1 : 0 },
     dropSuspendedClients: noop,
   };
-  const listener = { hasRole: false, onElected: () => events.push("elected"), adoptConfig: () => false };
+  const listener = { onElected: () => events.push("elected"), adoptConfig: () => false };
   const lookingState = new LookingState(
     stub({
       options: {
@@ -35,7 +37,7 @@ function setUp({
         reconfigEnabled: true,
       },
       config: { isParticipant, electionConfigs: { committed: createConfig(members), lastSeen: null } },
-      history: { data, needsSnapshot },
+      history: { data, needsSnapshot, isAllLogged: true },
       io: {
         report: (level: string) => level === "warn" && events.push("warn"),
         network: { notify: noop },
@@ -45,6 +47,8 @@ function setUp({
         },
       },
       clock,
+      role: new PeerRole(),
+      voters: new VoterTable(),
       learnerManager: { isAhead, onCandidacy: () => events.push("early candidate") },
       electionMetrics: { onElectionStart: () => events.push("start"), onElectionEnd: noop },
       commitTracker: { lastLoggedZxid: 0n, isTreeCommitted: true },
@@ -62,7 +66,7 @@ function setUp({
       version: 2,
       config: null,
     };
-    lookingState.handleNotification(sid, stub({ ...vote, ...fields }));
+    lookingState.handleVote(sid, lookingState.decode(stub({ ...vote, ...fields })));
   };
   const tickAt = (nowMs: number): void => {
     clock.monotonicMs = nowMs;

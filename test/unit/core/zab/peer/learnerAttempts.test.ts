@@ -2,8 +2,10 @@ import { expect } from "chai";
 import { PeerState } from "../../../../../protocol/records/election.ts";
 import { PacketType } from "../../../../../protocol/records/quorum.ts";
 import { makeZxid } from "../../../../../protocol/zxidAndHex.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import type { Learner } from "../../../../../src/core/zab/learner/learner.ts";
 import { LearnerManager } from "../../../../../src/core/zab/peer/learnerManager.ts";
+import { PeerRole } from "../../../../../src/core/zab/peer/peerRole.ts";
 import { createConfig, noop, override, stub } from "./fixtures.ts";
 
 const tickTimeMs = 2000;
@@ -30,6 +32,13 @@ function setUp({
     unlistedObserver,
   };
   const timeouts = { tickTimeMs, initLimit: 10, syncLimit: 5, connectDelayMs: 100, observerReconnectDelayMs };
+  const role = new PeerRole();
+  const endRole = (reason: string): void => {
+    const learner = role.learner ?? expect.fail("there is no learner");
+    role.becomeEnding();
+    manager.onLearnerEnd(learner, reason);
+    role.becomeLooking();
+  };
   const manager: LearnerManager = new LearnerManager(
     stub({
       options: { ...timeouts, sid, hasObserverMasters, maxJuteLength: 1 << 20 },
@@ -40,8 +49,10 @@ function setUp({
         master: { dial: noop, flushToLeader: noop, disconnect: () => events.push("disconnect") },
       },
       clock,
+      role,
+      voters: new VoterTable(),
       roleListener: {
-        onRoleEnd: ({ reason }: { reason: string }) => (events.push(reason), manager.onLearnerEnd(reason)),
+        onRoleEnd: ({ reason }: { reason: string }) => (events.push(reason), endRole(reason)),
       },
     }),
     () => 0.25,
@@ -50,21 +61,21 @@ function setUp({
   /** Starts an attempt with a leader whose log ends at 1:3, and returns the learner. */
   function follow(leader = 3n, peerEpoch = 1n) {
     manager.start(leader, stub({ leader, electionEpoch: 5n, peerEpoch, zxid: makeZxid(1, 3) }), false);
-    return stub<Learner>(manager.learner ?? {});
+    return stub<Learner>(role.learner ?? {});
   }
   /** Ends an attempt, as if the learner had reached this state. */
   function endAttempt(state: object): void {
-    override(manager.learner, state);
-    manager.onLearnerEnd("closed");
+    override(role.learner, state);
+    endRole("closed");
   }
   /** Refuses all connections, and returns how many the learner has tried. */
   function countDials(): number {
     let count = 0;
-    while (manager.learner !== null) {
+    while (role.learner !== null) {
       count++;
-      manager.learner.onConnectionLost("refused");
-      clock.monotonicMs = manager.learner?.nextDueMs ?? clock.monotonicMs;
-      manager.learner?.tick();
+      role.learner.onConnectionLost("refused");
+      clock.monotonicMs = role.learner?.nextDueMs ?? clock.monotonicMs;
+      role.learner?.tick();
     }
     return count;
   }
@@ -124,7 +135,7 @@ describe("a learner's attempt", () => {
     };
     const usualCount = countDialsAfter(noop);
     const notify = (sid: bigint, state: number, electionEpoch: bigint) => (manager: LearnerManager) =>
-      manager.onNotification(sid, stub({ state, electionEpoch }));
+      manager.onVote(sid, stub({ state, electionEpoch }));
     expect(countDialsAfter(notify(3n, PeerState.LOOKING, 6n))).to.be.below(usualCount);
     for (const event of [
       notify(3n, PeerState.LEADING, 6n),
@@ -133,16 +144,6 @@ describe("a learner's attempt", () => {
       (manager: LearnerManager) => manager.onElectionConnectionLost(2n),
     ])
       expect(countDialsAfter(event)).to.equal(usualCount);
-  });
-
-  it("does not remember the lost connection of an unknown server", () => {
-    const [knownCount, unknownCount] = [3n, 7n].map((sid) => {
-      const { manager, follow, countDials } = setUp();
-      manager.onElectionConnectionLost(sid);
-      follow(sid);
-      return countDials();
-    });
-    expect(knownCount).to.be.below(unknownCount);
   });
 
   it("requires a snapshot if the log cannot be truncated", () => {
@@ -161,14 +162,6 @@ describe("a learner's attempt", () => {
       endAttempt({ isConnected });
       expect(events.includes("closed by the leader")).to.equal(isConnected);
     }
-  });
-
-  it("is disconnected once when the server stops", () => {
-    const { manager, events, follow } = setUp();
-    follow();
-    manager.stop();
-    manager.stop();
-    expect(events.slice(1)).to.deep.equal(["disconnect"]);
   });
 
   it("does not accept observers once it has ended", () => {

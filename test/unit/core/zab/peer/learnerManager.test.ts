@@ -2,9 +2,12 @@ import { expect } from "chai";
 import { PeerState, type Notification } from "../../../../../protocol/records/election.ts";
 import { PacketType } from "../../../../../protocol/records/quorum.ts";
 import { makeZxid } from "../../../../../protocol/zxidAndHex.ts";
+import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
 import type { Vote } from "../../../../../src/core/zab/election/types.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import type { ConfigConflictDetector } from "../../../../../src/core/zab/peer/configMismatchWarnings.ts";
 import { LearnerManager, type LearnerManagerDeps } from "../../../../../src/core/zab/peer/learnerManager.ts";
+import { PeerRole } from "../../../../../src/core/zab/peer/peerRole.ts";
 
 const noop = (): void => undefined;
 
@@ -13,6 +16,14 @@ function setUp() {
   let hasDialed = false;
   const sids = new Set([1n, 2n, 3n]);
   const config = { version: 0n, votingMembers: sids, servers: sids };
+  const role = new PeerRole();
+  const voters = new VoterTable();
+  const onRoleEnd = (): void => {
+    const learner = role.learner ?? expect.fail("there is no learner");
+    role.becomeEnding();
+    manager.onLearnerEnd(learner, "closed");
+    role.becomeLooking();
+  };
   const deps = {
     options: {
       sid: 1n,
@@ -33,7 +44,9 @@ function setUp() {
       master: { dial: () => (hasDialed = true), flushToLeader: noop, disconnect: noop },
     },
     clock,
-    roleListener: { onRoleEnd: () => manager.onLearnerEnd("closed") },
+    role,
+    voters,
+    roleListener: { onRoleEnd },
   } as unknown as LearnerManagerDeps;
   const manager: LearnerManager = new LearnerManager(deps, () => 0, {
     onLeaderDisconnect: noop,
@@ -43,8 +56,8 @@ function setUp() {
     manager.start(leader, { leader, electionEpoch, peerEpoch: 2n, zxid: 0n } as Vote, false);
   };
   const awaitDial = (): void => {
-    if (!hasDialed) clock.monotonicMs = manager.learner?.nextDueMs ?? NaN;
-    manager.learner?.tick();
+    if (!hasDialed) clock.monotonicMs = role.learner?.nextDueMs ?? NaN;
+    role.learner?.tick();
     hasDialed = false;
   };
   /** Returns the delay before an attempt in which the leader disconnects during the sync. */
@@ -52,7 +65,7 @@ function setUp() {
     const startMs = clock.monotonicMs;
     follow(leader, electionEpoch);
     awaitDial();
-    const { learner } = manager;
+    const { learner } = role;
     learner?.onConnect();
     learner?.handlePacket({ type: PacketType.LEADERINFO, zxid: makeZxid(2, 0), data: null, authinfo: null });
     learner?.handlePacket({ type, zxid: makeZxid(2, 5), data: null, authinfo: null });
@@ -62,16 +75,26 @@ function setUp() {
   /** Refuses every connection, and returns the time until the learner gives up. A proxy accepts it first. */
   const refuseConnections = (hasProxy = false): number => {
     const startMs = clock.monotonicMs;
-    while (manager.learner !== null) {
+    while (role.learner !== null) {
       awaitDial();
-      if (hasProxy) manager.learner.onConnect();
-      manager.learner.onConnectionLost("refused");
+      if (hasProxy) role.learner.onConnect();
+      role.learner.onConnectionLost("refused");
     }
     return clock.monotonicMs - startMs;
   };
-  const receiveVote = (sid: bigint, electionEpoch: bigint): void =>
-    manager.onNotification(sid, { state: PeerState.LOOKING, electionEpoch } as Notification);
-  return { manager, follow, failSync, refuseConnections, receiveVote };
+  const receiveVote = (sid: bigint, electionEpoch: bigint): void => {
+    const vote = decodeNotification(
+      { state: PeerState.LOOKING, electionEpoch, zxid: 0n } as Notification,
+      null,
+    );
+    voters.onNotification(sid, vote, true, 0);
+    manager.onVote(sid, vote);
+  };
+  const loseConnection = (sid: bigint): void => {
+    voters.onConnectionLost(sid, true);
+    manager.onElectionConnectionLost(sid);
+  };
+  return { role, follow, failSync, refuseConnections, receiveVote, loseConnection };
 }
 
 /** Returns the delays before nine consecutive attempts that fail. */
@@ -101,9 +124,9 @@ describe("LearnerManager", () => {
   });
 
   it("does not retry through a proxy if the leader has stopped", () => {
-    const { manager, follow, refuseConnections } = setUp();
+    const { loseConnection, follow, refuseConnections } = setUp();
     follow(2n);
-    manager.onElectionConnectionLost(2n);
+    loseConnection(2n);
     expect(refuseConnections(true)).to.equal(0);
   });
 
@@ -114,10 +137,10 @@ describe("LearnerManager", () => {
   });
 
   it("ends the backoff if the leader stops", () => {
-    const { manager, follow, failSync, refuseConnections } = setUp();
+    const { loseConnection, follow, failSync, refuseConnections } = setUp();
     for (let i = 0; i < 3; i++) failSync();
     follow(2n);
-    manager.onElectionConnectionLost(2n);
+    loseConnection(2n);
     expect(refuseConnections()).to.equal(0);
   });
 
@@ -139,39 +162,39 @@ describe("LearnerManager", () => {
       ],
       "has closed its election connection": [
         420,
-        ({ follow, manager }) => {
+        ({ follow, loseConnection }) => {
           follow(2n);
-          manager.onElectionConnectionLost(2n);
+          loseConnection(2n);
         },
       ],
       "has closed its election connection before the decision": [
         420,
-        ({ follow, manager }) => {
-          manager.onElectionConnectionLost(2n);
+        ({ follow, loseConnection }) => {
+          loseConnection(2n);
           follow(2n);
         },
       ],
       "has voted on a new connection": [
         2020,
-        ({ follow, manager, receiveVote }) => {
-          manager.onElectionConnectionLost(2n);
+        ({ follow, loseConnection, receiveVote }) => {
+          loseConnection(2n);
           receiveVote(2n, 5n);
           follow(2n);
         },
       ],
       "was designated by a reconfiguration that closes the election connections": [
         2020,
-        ({ follow, manager }) => {
+        ({ follow, loseConnection }) => {
           follow(2n, -1n);
-          manager.onElectionConnectionLost(2n);
+          loseConnection(2n);
         },
       ],
       "is not the member that has failed": [
         2020,
-        ({ follow, manager, receiveVote }) => {
+        ({ follow, loseConnection, receiveVote }) => {
           follow(2n);
           receiveVote(3n, 6n);
-          manager.onElectionConnectionLost(3n);
+          loseConnection(3n);
         },
       ],
     };

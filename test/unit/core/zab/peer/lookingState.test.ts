@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { PeerState } from "../../../../../protocol/records/election.ts";
-import { VoteSender } from "../../../../../src/core/zab/election/formerLeaderVoteDelay.ts";
+import { VoteSender } from "../../../../../src/core/zab/election/voteDelivery.ts";
 
 function setUp(): { sender: VoteSender; sentRounds: bigint[]; sendVote: (round: bigint) => void } {
   const sentRounds: bigint[] = [];

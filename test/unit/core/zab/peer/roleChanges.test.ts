@@ -173,6 +173,24 @@ describe("the connectivity of a peer", () => {
     });
   });
 
+  it("measures an outage from the end of the last role that served", () => {
+    const member = new TestPeer().tick(1000).follow();
+    member.endRole({ server: null });
+    expect(member.tick(500).peer.getConnectivity()).to.include({ durationMs: 1500 });
+    member.drainDisk();
+    member.follow().peer.onEstablished(stub({ kind: "learner" }), 1);
+    expect(member.tick(100).peer.getConnectivity()).to.include({ durationMs: 0 });
+    member.endRole();
+    expect(member.tick(300).peer.getConnectivity()).to.include({ durationMs: 300 });
+  });
+
+  it("counts a voter as responsive if it voted up to one tick before the outage", () => {
+    const member = new TestPeer().follow();
+    member.peer.onEstablished(stub({ kind: "learner" }), 1);
+    member.tick(1).receive(2n).tick(2000).endRole();
+    expect(member.peer.getConnectivity()).to.deep.include({ unresponsiveSids: [3n] });
+  });
+
   it("does not remember the vote of an unknown server", () => {
     const member = new TestPeer().receive(4n).receive(2n, { config: createConfig("1,2,4", 2n).text });
     expect(member.peer.getConnectivity()).to.deep.include({ unresponsiveSids: [4n] });
@@ -364,7 +382,43 @@ describe("a peer whose role ends", () => {
     });
 });
 
+describe("a peer that follows a leader whose election connection is lost", () => {
+  /** Returns how many refused connections the learner tries. Server 4 becomes a member after `lose`. */
+  function countDials(lose: (member: TestPeer) => void, initialMembers = "1,2,4"): number {
+    const member = new TestPeer({ config: createConfig(initialMembers, 1n) });
+    lose(member);
+    member.receive(2n, { config: createConfig("1,2,4", 2n).text });
+    member.receive(2n, { leader: 4n, electionEpoch: 5n }).tick(200);
+    let count = 0;
+    for (; member.peer.hasRole; count++) {
+      member.peer.onLeaderDisconnect(stub(member.learner), "refused");
+      member.tick(1000);
+    }
+    return count;
+  }
+  const lose = (member: TestPeer) => (member.peer.onElectionConnectionLost(4n), member);
+
+  it("dials less often, unless the leader has voted since", () => {
+    const usualCount = countDials(noop);
+    expect(countDials(lose)).to.be.below(usualCount);
+    expect(countDials((member) => lose(member).receive(4n, preVote))).to.be.below(usualCount);
+    expect(countDials((member) => lose(member).receive(4n))).to.equal(usualCount);
+  });
+
+  it("does not remember the lost connection of an unknown server", () => {
+    expect(countDials(lose, "1,2,3")).to.equal(countDials(noop));
+  });
+});
+
 describe("a peer that has stopped", () => {
+  it("disconnects from its leader once", () => {
+    const member = new TestPeer().follow();
+    override(member.learner, { stop: member.record("stop") });
+    member.peer.stop();
+    member.peer.stop();
+    expect(member.events).to.deep.equal(["stop"]);
+  });
+
   it("neither decides an election nor takes a role", () => {
     const candidate = new TestPeer().receive(2n);
     candidate.peer.stop();

@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { PeerState } from "../../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
+import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import { SilentLeaderDetector } from "../../../../../src/core/zab/peer/silentLeaderDetector.ts";
 import { createConfig, stub } from "./fixtures.ts";
 
@@ -19,7 +21,7 @@ function setUp({ isParticipant = true, leaderTimeoutMs = timeoutMs, announcedMs 
     master: { sid: 3n },
     fail: () => events.push("leave"),
   };
-  const learnerManager = { learner: learner as object | null };
+  const role = { learner: learner as object | null };
   const config = { isParticipant, committed: createConfig("1,2,3") };
   const election = {
     state: PeerState.FOLLOWING as PeerState,
@@ -29,14 +31,22 @@ function setUp({ isParticipant = true, leaderTimeoutMs = timeoutMs, announcedMs 
   };
   const options = { sid: 1n, leaderTimeoutMs, syncLimit: 5, tickTimeMs: 2000 };
   const io = { disk: { probe: (done: () => void) => probes.push(done) } };
-  const detector = new SilentLeaderDetector(stub({ options, config, io, clock, learnerManager, election }));
+  const detector = new SilentLeaderDetector(
+    stub({ options, config, io, clock, role, voters: new VoterTable(), election }),
+  );
   const tick = (): void => {
     clock.monotonicMs = detector.nextDueMs;
     detector.tick();
   };
   const receive = (sid: bigint, fields: object = {}): void =>
-    detector.handlePreVote(sid, stub({ version: preVoteRequest, leader: 3n, peerEpoch: 2n, ...fields }));
-  return { detector, clock, events, probes, learner, learnerManager, config, election, tick, receive };
+    detector.handlePreVote(
+      sid,
+      decodeNotification(
+        stub({ version: preVoteRequest, leader: 3n, zxid: 0n, peerEpoch: 2n, ...fields }),
+        null,
+      ),
+    );
+  return { detector, clock, events, probes, learner, role, config, election, tick, receive };
 }
 
 describe("SilentLeaderDetector", () => {
@@ -57,11 +67,11 @@ describe("SilentLeaderDetector", () => {
 
   it("repeats a slow probe only while the same leader is silent", () => {
     for (const change of ["none", "heard", "replaced"]) {
-      const { clock, probes, learner, learnerManager, tick } = setUp();
+      const { clock, probes, learner, role, tick } = setUp();
       tick();
       clock.monotonicMs += 500;
       if (change === "heard") learner.silentSinceMs = clock.monotonicMs;
-      if (change === "replaced") learnerManager.learner = null;
+      if (change === "replaced") role.learner = null;
       probes[0]();
       expect(probes).to.have.length(change === "none" ? 2 : 1);
     }
@@ -98,9 +108,9 @@ describe("SilentLeaderDetector", () => {
     ["does not agree if it is that leader", PeerState.LEADING, {}, false],
   ] as const)
     it(title, () => {
-      const { events, learnerManager, election, receive } = setUp();
+      const { events, role, election, receive } = setUp();
       election.state = state;
-      if (state !== PeerState.FOLLOWING) learnerManager.learner = null;
+      if (state !== PeerState.FOLLOWING) role.learner = null;
       receive(2n, preVote);
       expect(events).to.deep.equal(shouldReply ? ["reply to 2"] : []);
     });

@@ -2,6 +2,8 @@ import { expect } from "chai";
 import { PeerState } from "../../../../../protocol/records/election.ts";
 import { PacketType } from "../../../../../protocol/records/quorum.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
+import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
+import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import { Oracle } from "../../../../../src/core/zab/quorum/oracle.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
@@ -49,6 +51,7 @@ describe("a server in a two-server ensemble with an oracle", () => {
       const decisions: string[] = [];
       const configs = { committed: createMajorityConfig(sids), lastSeen: null, oracle: stub.oracle };
       const election = new FastLeaderElection(
+        new VoterTable(),
         electionState,
         configs,
         {
@@ -66,7 +69,11 @@ describe("a server in a two-server ensemble with an oracle", () => {
 
     function receiveVote(election: FastLeaderElection, state: PeerState, leader: bigint): void {
       const vote = { leader, zxid: 9n, electionEpoch: 7n, peerEpoch: 2n };
-      election.handleNotification(2n, { ...vote, state, version: 2, config: "", senderConfig: null }, 10);
+      election.handleNotification(
+        2n,
+        decodeNotification({ ...vote, state, version: 2, config: "" }, null),
+        10,
+      );
     }
 
     it("elects itself after 200 ms if the oracle allows it", () => {
