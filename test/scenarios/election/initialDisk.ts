@@ -31,7 +31,7 @@ export async function createDisk(fields: Fields): Promise<SimulatedDisk> {
   const currentEpoch = fields.get("epoch") ?? getEpoch(zxid);
   putText(`${dataDir}/currentEpoch`, currentEpoch);
   putText(`${dataDir}/acceptedEpoch`, fields.get("accepted") ?? currentEpoch);
-  putText(`${dataDir}/committedZxid`, `${formatHex(zxid)}\n`);
+  if (!fields.has("uncommitted")) putText(`${dataDir}/committedZxid`, `${formatHex(zxid)}\n`);
   const hasLostLogs = fields.has("lost-logs");
   const sessions = new Map(fields.has("session") ? [[1n, Number(fields.get("session"))]] : []);
   const source = emptyTree.createSnapshot(hasLostLogs ? zxid : 0n, sessions);

@@ -4,14 +4,16 @@ import { Notification } from "../../../protocol/records/election.ts";
 import { defaultCoreOptions, defaultEnsembleConfig } from "../../harness/defaultOptions.ts";
 import { SimulatedConfigFiles } from "../../simulation/ensemble/configFiles.ts";
 import { BoundsChecker } from "../../simulation/ensemble/oracles/bounds.ts";
-import { noopProcessListener } from "../../simulation/ensemble/processInterfaces.ts";
+import { noopProcessListener, type RemoteProcess } from "../../simulation/ensemble/processInterfaces.ts";
 import { getDefaultSettings, type Settings } from "../../simulation/ensemble/settings.ts";
 import { SeededRandom } from "../../simulation/random.ts";
 import type { SimulatedDisk } from "../../simulation/simulatedDisk.ts";
+import { corruptLogs, corruptTree, restoreSnapshot } from "./dataCommands.ts";
 import { createDisk, dataDir } from "./initialDisk.ts";
 import { formatVote, parseFields, parseMembers, parseSids, parseVote, type Fields } from "./notation.ts";
 import { RecordedProcess } from "./recordedProcess.ts";
-import { parseLinks, ScriptedNetwork } from "./scriptedNetwork.ts";
+import { ScriptedClients } from "./scriptedClients.ts";
+import { createClosingProxy, parseLinks, ScriptedNetwork } from "./scriptedNetwork.ts";
 import { Transcript, type Topic } from "./transcript.ts";
 
 const simulatorSettings = getDefaultSettings(3);
@@ -20,9 +22,21 @@ const topicsBySuffix = new Map<string, readonly Topic[]>([
   ["quiet", ["state", "log"]],
   ["discovery", ["state", "log", "discovery"]],
 ]);
-const diskFields = ["zxid", "epoch", "accepted", "session", "initialize"];
+const diskFields = ["zxid", "epoch", "accepted", "session", "initialize", "uncommitted"];
 const damageFields = ["digest-mismatch", "lost-logs", "corrupt", "just-repaired", "no-database"];
-const settingFields = ["members", "proposed", "reconfig", "read-only", "observer-masters", "leaderTimeoutMs"];
+const settingFields = [
+  "members",
+  "proposed",
+  "reconfig",
+  "read-only",
+  "observer-masters",
+  "leaderTimeoutMs",
+  "observerDelayMs",
+  "observerReconnectDelayMs",
+  "maxTimeToWaitForEpochMs",
+  "keepConnections",
+  "leaderServes",
+];
 
 /** What a server keeps across restarts. */
 interface Server {
@@ -39,6 +53,8 @@ export class PeerRunner {
   readonly #network = new ScriptedNetwork();
   readonly #time = this.#network.time;
   readonly #transcript = new Transcript(this.#time);
+  readonly #clients = new ScriptedClients(this.#time, this.#transcript);
+  readonly #proxiedSids = new Set<bigint>();
   readonly #servers = new Map<bigint, Server>();
   readonly #processes = new Map<bigint, RecordedProcess>();
   readonly #failures: string[] = [];
@@ -68,7 +84,8 @@ export class PeerRunner {
       case "bootstrap":
         return this.#bootstrap(parseSids(target));
       case "kill":
-        return parseSids(target).forEach((sid) => this.#kill(sid));
+      case "crash":
+        return parseSids(target).forEach((sid) => this.#kill(sid, verb === "crash"));
       case "pause":
         return parseSids(target).forEach((sid) => this.#pause(sid, Number(args[0])));
       case "slow-disk":
@@ -81,6 +98,35 @@ export class PeerRunner {
         return this.#advance(Number(target));
       case "status":
         return this.#printStatus();
+      default:
+        return this.#executeServerCommand(verb, target, args);
+    }
+  }
+
+  async #executeServerCommand(verb: string, target: string, args: readonly string[]): Promise<void> {
+    switch (verb) {
+      case "connect":
+        return this.#clients.connect(target, this.#getProcess(BigInt(args[0])));
+      case "create":
+        return this.#clients.create(
+          target,
+          args[0],
+          parseFields(args.slice(1), ["ephemeral"]).has("ephemeral"),
+        );
+      case "corrupt-tree":
+        return corruptTree(this.#getProcess(BigInt(target)));
+      case "corrupt-logs":
+        return corruptLogs(this.#getProcess(BigInt(target)));
+      case "restore":
+        return this.#restore(this.#getProcess(BigInt(target)));
+      case "proxy":
+        return void this.#proxiedSids.add(BigInt(target));
+      case "suspend-timeout":
+        return this.#getProcess(BigInt(target)).suspendLeaderTimeout();
+      case "backpressure":
+        return this.#getProcess(BigInt(target)).pauseReading();
+      case "listen-error":
+        return this.#getProcess(BigInt(target)).failListener();
       default:
         return this.#executeNetworkCommand(verb, target, args);
     }
@@ -136,7 +182,7 @@ export class PeerRunner {
     }
   }
 
-  /** Returns a server's default timeouts, without the random delay of observers. */
+  /** Returns a server's settings. Unless a field sets them, observers have no random delays. */
   #createSettings(fields: Fields): Settings {
     const { server, peer, storage } = simulatorSettings;
     const { tickTimeMs } = defaultCoreOptions;
@@ -147,6 +193,7 @@ export class PeerRunner {
       server: {
         ...server,
         tickTimeMs,
+        maxSessionTimeoutMs: 20 * tickTimeMs,
         localSessionsEnabled: fields.has("read-only"),
         auth: { ...server.auth, skipAcl: true },
         prep: { ...server.prep, reconfigEnabled, skipAcl: true },
@@ -157,7 +204,11 @@ export class PeerRunner {
         tickTimeMs,
         connectLimit: defaultEnsembleConfig.initLimit,
         election: defaultEnsembleConfig,
-        observerDelayMs: 0,
+        observerDelayMs: Number(fields.get("observerDelayMs") ?? 0),
+        observerReconnectDelayMs: Number(fields.get("observerReconnectDelayMs") ?? 0),
+        maxTimeToWaitForEpochMs: Number(fields.get("maxTimeToWaitForEpochMs") ?? -1),
+        keepConnections: fields.get("keepConnections") !== "false",
+        leaderServes: fields.get("leaderServes") !== "no",
         reconfigEnabled,
         hasObserverMasters: fields.has("observer-masters"),
         readOnlyModeEnabled: fields.has("read-only"),
@@ -197,14 +248,21 @@ export class PeerRunner {
       network: this.#network,
       boundsChecker: new BoundsChecker(fail),
       processListener: noopProcessListener,
-      getProcess: (otherSid) => this.#processes.get(otherSid) ?? null,
+      getProcess: (otherSid) => this.#getRemoteProcess(otherSid),
       sendVote: (from, to, vote) => this.#sendVote(from, to, vote),
       reportViolation: fail,
       onProcessExit: (_, error) => fail(`server ${sid} exited: ${String(error)}`),
-      sendToClient: () => undefined,
-      onClientClose: () => undefined,
-      onUnread: () => undefined,
+      sendToClient: (connection, bytes) => this.#clients.receive(connection, bytes),
+      onClientClose: (connection) => this.#clients.onClose(connection),
+      onUnread: (connection, frames) => this.#clients.send(connection, frames),
     });
+  }
+
+  /** Returns what the other servers reach at the address of server `sid`. */
+  #getRemoteProcess(sid: bigint): RemoteProcess | null {
+    const process = this.#processes.get(sid) ?? null;
+    const isPortOpen = process?.listeningPort === "quorum";
+    return this.#proxiedSids.has(sid) && !isPortOpen ? createClosingProxy(sid, process) : process;
   }
 
   async #bootstrap(sids: readonly bigint[]): Promise<void> {
@@ -220,9 +278,10 @@ export class PeerRunner {
     for (const { sid, status } of processes) this.#transcript.add("state", sid, status);
   }
 
-  #kill(sid: bigint): void {
+  /** Unlike a killed process, a crashed machine loses its packets in flight. */
+  #kill(sid: bigint, isMachineFailure: boolean): void {
     const process = this.#getProcess(sid);
-    process.kill(false);
+    process.kill(isMachineFailure);
     this.#processes.delete(sid);
     this.#getServer(sid).disk = process.disk.crash(new SeededRandom(1), true);
   }
@@ -234,6 +293,13 @@ export class PeerRunner {
   #slowDownDisk(sid: bigint, syncMs: number): void {
     this.#getServer(sid).disk.onOperation = ({ name }) =>
       name === "datasync" ? new Promise<void>((resolve) => this.#time.schedule(syncMs, resolve)) : undefined;
+  }
+
+  /** Does not wait for the restore, which needs the virtual time to advance. */
+  #restore(leader: RecordedProcess): void {
+    const onComplete = (isRestored: boolean): void =>
+      this.#transcript.add("state", leader.sid, `has ${isRestored ? "completed" : "abandoned"} the restore`);
+    restoreSnapshot(leader, onComplete).catch((error: unknown) => this.#failures.push(String(error)));
   }
 
   #removeMember(leavingServers: string): void {

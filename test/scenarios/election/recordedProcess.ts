@@ -1,5 +1,6 @@
 import { PeerState, type Notification } from "../../../protocol/records/election.ts";
 import { LearnerInfo, PacketType, type QuorumPacket } from "../../../protocol/records/quorum.ts";
+import type { Learner, LearnerPort } from "../../../src/core/zab/learner/learner.ts";
 import type { QuorumPeer } from "../../../src/core/zab/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
 import { replaceMethod } from "../../simulation/ensemble/mutants/mutant.ts";
@@ -11,9 +12,9 @@ import { dataDir } from "./initialDisk.ts";
 import { formatMembers, formatPacket, formatState } from "./notation.ts";
 import type { Topic, Transcript } from "./transcript.ts";
 
-/** The informational log messages, which repeat a state change or describe a synchronization. */
+/** The informational log messages, which repeat another line or describe a synchronization. */
 const routineMessagePattern =
-  /^(LOOKING|LEADING|FOLLOWING|OBSERVING|serving as|started|killed|activated|server \d+ is (at|gone))\b/;
+  /^(LOOKING|LEADING|FOLLOWING|OBSERVING|serving as|started|killed|activated|disconnected|server \d+ is (at|gone))\b/;
 
 interface RecordedProcessDeps extends Omit<ProcessDeps, "trace"> {
   readonly transcript: Transcript;
@@ -28,6 +29,7 @@ export class RecordedProcess extends SimulatedProcess {
   readonly #deps: RecordedProcessDeps;
   readonly #lastTextByName = new Map<string, string>();
   #config: QuorumConfig;
+  #dialingLearner: Learner | null = null;
   #unsentVotes: (readonly [to: bigint, vote: Notification])[] = [];
 
   constructor(options: Omit<ProcessOptions, "mutant">, disk: SimulatedDisk, deps: RecordedProcessDeps) {
@@ -52,6 +54,26 @@ export class RecordedProcess extends SimulatedProcess {
     const hasObserverMaster = peer.masterSid !== null && peer.masterSid !== peer.currentVote.leader;
     const master = hasObserverMaster ? ` through ${peer.masterSid}` : "";
     return `${state}${leader}${master}${core === null ? "" : `, serving in epoch ${peer.currentEpoch}`}`;
+  }
+
+  /** Reports that the port for learners cannot be opened. */
+  failListener(): void {
+    this.handleInput(() => this.peer?.onListenError("the port is in use"));
+  }
+
+  /** Announces a timeout of 0, as the real server does before it stores a configuration. */
+  suspendLeaderTimeout(): void {
+    this.handleInput(() => this.peer?.leader?.suspendLeaderTimeout());
+  }
+
+  /** Reports backpressure to the learner, as its socket does when the disk falls behind. */
+  pauseReading(): void {
+    this.handleInput(() => this.#dialingLearner?.setReadPaused(true));
+  }
+
+  override dial(sid: bigint, learner: Learner, port: LearnerPort): void {
+    this.#dialingLearner = learner;
+    super.dial(sid, learner, port);
   }
 
   override notify(sid: bigint, vote: Notification): void {

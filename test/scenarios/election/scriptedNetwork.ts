@@ -1,3 +1,4 @@
+import type { RemoteProcess } from "../../simulation/ensemble/processInterfaces.ts";
 import { SimulatedNetwork } from "../../simulation/ensemble/simulatedNetwork.ts";
 import { VirtualTime } from "../../simulation/ensemble/virtualTime.ts";
 import { SeededRandom } from "../../simulation/random.ts";
@@ -16,6 +17,19 @@ export function parseLinks(text: string): Link[] {
         [to, from],
       ])
     : links;
+}
+
+/** Returns a proxy for the closed quorum port of `server`. It accepts each connection and then closes it. */
+export function createClosingProxy(sid: bigint, server: RemoteProcess | null): RemoteProcess {
+  return {
+    sid,
+    isAlive: true,
+    pausedUntilMs: 0,
+    listeningPort: "quorum",
+    accept: (socket) => socket.close(),
+    receiveNotification: (from, bytes) => server?.receiveNotification(from, bytes),
+    onElectionConnectionLost: (from) => server?.onElectionConnectionLost?.(from),
+  };
 }
 
 /** Virtual time in which a server's own work, such as writing a snapshot, takes no time. */

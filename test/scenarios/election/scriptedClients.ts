@@ -1,0 +1,91 @@
+import { CreateMode } from "../../../protocol/flags.ts";
+import { OpCode } from "../../../protocol/opcodes.ts";
+import type { ClientConnection } from "../../../src/core/requests/clients/clientConnection.ts";
+import { openAcl } from "../../harness/coreClient.ts";
+import {
+  encodeConnectRequest,
+  encodeRequest,
+  ReplyDecoder,
+  type ConnectFields,
+} from "../../harness/coreFrames.ts";
+import type { VirtualTime } from "../../simulation/ensemble/virtualTime.ts";
+import type { RecordedProcess } from "./recordedProcess.ts";
+import type { Transcript } from "./transcript.ts";
+
+/** The longest timeout that a server grants, so that a client does not have to send pings. */
+const sessionTimeoutMs = 40_000;
+
+interface Link {
+  readonly name: string;
+  readonly process: RecordedProcess;
+  readonly decoder: ReplyDecoder;
+}
+
+/** The clients of a scenario, by name. They send only what a command tells them to, and never reconnect. */
+export class ScriptedClients {
+  readonly #time: VirtualTime;
+  readonly #transcript: Transcript;
+  readonly #linkByConnection = new Map<ClientConnection, Link>();
+  readonly #connectionByName = new Map<string, ClientConnection>();
+  readonly #sessionByName = new Map<string, ConnectFields>();
+  #lastXid = 0;
+
+  constructor(time: VirtualTime, transcript: Transcript) {
+    this.#time = time;
+    this.#transcript = transcript;
+  }
+
+  /** Opens a session, or resumes the client's session without closing its previous connection. */
+  connect(name: string, process: RecordedProcess): void {
+    process.handleInput(() => {
+      const remote = { remoteAddress: "10.1.0.1", remotePort: 1, secure: false, authIds: [] };
+      const connection = process.core?.accept(remote) ?? null;
+      if (connection === null) throw new Error(`server ${process.sid} accepts no clients`);
+      this.#linkByConnection.set(connection, { name, process, decoder: new ReplyDecoder() });
+      this.#connectionByName.set(name, connection);
+      const request = { timeOut: sessionTimeoutMs, ...this.#sessionByName.get(name) };
+      this.send(connection, [encodeConnectRequest(request)]);
+    });
+  }
+
+  create(name: string, path: string, isEphemeral: boolean): void {
+    const connection = this.#connectionByName.get(name);
+    if (connection === undefined) throw new Error(`client ${name} has not connected`);
+    const xid = ++this.#lastXid;
+    this.#getLink(connection).decoder.trackRequest(xid, OpCode.create);
+    const flags = isEphemeral ? CreateMode.EPHEMERAL : CreateMode.PERSISTENT;
+    this.send(connection, [encodeRequest(OpCode.create, xid, { path, data: null, acl: openAcl, flags })]);
+  }
+
+  /** Delivers the frames once the server has handled its current input. */
+  send(connection: ClientConnection, frames: readonly Uint8Array[]): void {
+    const { process } = this.#getLink(connection);
+    for (const frame of frames)
+      this.#time.schedule(0, () => process.handleInput(() => process.handleFrame(connection, frame)));
+  }
+
+  receive(connection: ClientConnection, bytes: Uint8Array): void {
+    const { name, process, decoder } = this.#getLink(connection);
+    for (const message of decoder.push(bytes)) {
+      if (message.kind === "connect") {
+        const { sessionId, passwd } = message.response;
+        this.#sessionByName.set(name, { sessionId, passwd });
+        this.#transcript.add("state", process.sid, `accepts client ${name}`);
+      } else if (message.kind === "reply") {
+        const result = message.err === 0 ? "OK" : `error ${message.err}`;
+        this.#transcript.add("state", process.sid, `replies to client ${name}: ${result}`);
+      }
+    }
+  }
+
+  onClose(connection: ClientConnection): void {
+    const { name, process } = this.#getLink(connection);
+    this.#transcript.add("state", process.sid, `disconnects client ${name}`);
+  }
+
+  #getLink(connection: ClientConnection): Link {
+    const link = this.#linkByConnection.get(connection);
+    if (link === undefined) throw new Error("the connection belongs to no client");
+    return link;
+  }
+}
