@@ -15,6 +15,15 @@ describe("the election rules in the replication design", () => {
     expect(files.filter((name) => !namedFiles.includes(name))).to.deep.equal([]);
   });
 
+  it("name only connection tests that exist", () => {
+    const path = "../unit/server/peers/electionConnections.test.ts";
+    const source = readFileSync(new URL(path, import.meta.url), "utf8");
+    const [section] = page.slice(page.indexOf("### Election connections")).split("\n#");
+    const titles = section.match(/"[^"]+"/g) ?? [];
+    expect(titles).to.not.deep.equal([]);
+    expect(titles.filter((title) => !source.includes(`it(${title},`))).to.deep.equal([]);
+  });
+
   it("are each explained at the top of the scenario", () => {
     const hasComment = (name: string): boolean =>
       readFileSync(new URL(name, directory), "utf8").startsWith("# ");
