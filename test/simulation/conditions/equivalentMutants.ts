@@ -4,22 +4,10 @@ const onlyAsserted = "The value is only asserted, and the assertion holds.";
 export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "src/core/zab/election/fastLeaderElection.ts": {
     "conflictingVoters: sids.length > 0 -> true": "Both branches then return an empty list.",
-    "tick: !this.#isLooking() -> false":
-      "#stop makes the deadline infinite, and only a running election sets it, so the first operand is true.",
-    "#isLooking: this.#state === PeerState.LOOKING -> true":
-      "#stop follows each assignment of another state, so a running election is always LOOKING.",
-    "#drainSelfNotifications: this.#isLooking() -> true":
-      "Only a running election queues notifications. Only #decide can stop it before the queue is drained, " +
-      "and #decide empties the queue.",
+    "#decide: leader === this.#local.sid -> false": "The condition selects only assertions, which hold.",
     "#countVote: !this.#isVoter(sid) -> false":
-      "handleNotification returns earlier for a non-voter, and a server broadcasts to itself only if it is a voter.",
-    "#hasOracleQuorum: !this.#hasCountedVote -> false":
-      "A quorum needs a stored vote for the proposal, which must name a voter. That proposal is either adopted " +
-      "from a counted vote, or is this voter's own, which startElection counts unless the server abstains.",
-  },
-  "src/core/zab/election/memberListGuard.ts": {
-    "expireCandidate: this.#lastHeardMsBySid.delete(candidate) -> true":
-      "silentMs is 0 without an entry, so the call is reached only if it deletes an entry and returns true.",
+      "handleNotification returns earlier for a non-voter, and a server broadcasts to itself only if it is a " +
+      "voter. The socket layer delivers no notification with this server's own ID.",
   },
   "src/core/zab/leader/epochAgreement.ts": {
     'tick: this.#phase === "stopped" -> false':
@@ -51,7 +39,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       "A learner reads isPendingVoter only as an alternative to isParticipant.",
   },
   "src/core/zab/peer/lookingState.ts": {
-    "applyDecision: !this.#listener.hasRole -> true":
+    "applyDecision: !this.#deps.role.isActive -> true":
       "Read-only mode is stopped before a role starts, and only an election starts it, so stopping it again does nothing.",
   },
   "src/core/zab/peer/peerTxnHistory.ts": {
@@ -59,6 +47,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       "The rest then keeps every waiter and calls none. The condition saves only an allocation.",
   },
   "src/core/zab/peer/readOnlyMode.ts": {
+    "isServing: this.#server !== null -> false": onlyAsserted,
     "#store: zxid === null -> false":
       "null <= 0n is true, so the next operand returns too. The condition narrows the type.",
   },
@@ -67,7 +56,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       "nextDueMs is infinite without a learner, so the next operand returns too.",
   },
   "src/core/zab/peer/quorumPeer.ts": {
-    "getConnectivity: learner !== null -> true": "masterSid is null exactly if there is no learner.",
-    "getConnectivity: masterSid !== null -> true": "masterSid is null exactly if there is no learner.",
+    "onRoleEnd: this.#role.isStopped [2] -> false":
+      "A stopped peer is not quiesced, and the callback that waits for the disk makes the same check first.",
   },
 };

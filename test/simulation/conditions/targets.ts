@@ -23,7 +23,7 @@ export const targets: readonly Target[] = [
 export const testFiles: readonly string[] = [
   "test/scenarios/election/electionScenarios.test.ts",
   ...listFiles("test/unit/core/zab/election", ".test.ts").filter((file) => !file.includes("convergence")),
-  ...listFiles("test/unit/core/zab/peer", ".test.ts"),
+  ...listFiles("test/unit/core/zab/peer", ".test.ts").filter((file) => !file.includes("arbitrary")),
   "test/unit/core/zab/leader/epochAgreement.test.ts",
   "test/unit/core/zab/leader/leader.test.ts",
   "test/unit/core/zab/leader/reconfig.test.ts",

@@ -43,8 +43,9 @@ function start(
   const configs = { committed: createMajorityConfig([1n, 2n, 3n], 1n), lastSeen: null, ...otherConfigs };
   const sent: Notification[] = [];
   const ignore = () => undefined;
+  const voters = new VoterTable();
   const election = new FastLeaderElection(
-    new VoterTable(),
+    voters,
     state,
     configs,
     {
@@ -74,7 +75,7 @@ function start(
     expect(election.state).to.equal(state.isParticipant ? FOLLOWING : OBSERVING);
   };
   restart(0);
-  return { election, sent, restart, receive, joinServer3 };
+  return { election, voters, sent, restart, receive, joinServer3 };
 }
 
 describe("a server that may be missing writes", () => {
@@ -108,6 +109,13 @@ describe("a server that may be missing writes", () => {
 
   it("does not vote for standalone data if it has a part of an ensemble's history", () => {
     const { election, receive } = start({ ...empty, lastLoggedZxid: 1n << 32n });
+    receive(1n, { peerEpoch: 0n });
+    expect(election.awaitedVoters).to.deep.equal([1n, 3n]);
+  });
+
+  it("does not vote for standalone data once another voter has withheld its data", () => {
+    const { election, receive } = start(empty);
+    receive(3n, noCandidate);
     receive(1n, { peerEpoch: 0n });
     expect(election.awaitedVoters).to.deep.equal([1n, 3n]);
   });
@@ -203,6 +211,30 @@ describe("a voter that reports a zxid below -1", () => {
       receive(3n, { ...vote, electionEpoch });
     }
     expect(election.awaitedVoters).to.deep.equal([3n]);
+  });
+});
+
+describe("a LOOKING server", () => {
+  it("does not count an OBSERVING voter toward a leader's quorum", () => {
+    const { election, receive } = start();
+    receive(1n, { state: OBSERVING, leader: 3n });
+    receive(3n, { state: LEADING });
+    expect(election.state).to.equal(LOOKING);
+  });
+
+  it("does not end its finalize wait for a later zxid without a candidate", () => {
+    const { election, receive } = start();
+    receive(1n, { leader: 2n });
+    receive(3n, { leader: noVote, zxid: 9n });
+    election.tick(200);
+    expect(election.state).to.equal(LEADING);
+  });
+
+  it("keeps no record of a server that is not a member", () => {
+    const { election, voters, receive } = start();
+    receive(7n);
+    election.onConnectionLost(7n, 0);
+    expect([...voters.sids]).to.have.members([1n, 2n, 3n]);
   });
 });
 

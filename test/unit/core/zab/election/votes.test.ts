@@ -37,6 +37,15 @@ describe("VoterTable", () => {
     expect(voters.getProposals()).to.deep.equal([decode(proposal)]);
   });
 
+  it("records the contact with a server only while it is a member", () => {
+    const voters = new VoterTable();
+    voters.onNotification(7n, decode(proposal), true, 100);
+    voters.onNotification(7n, decode(proposal), false, 200);
+    voters.onConnectionLost(7n, false);
+    const { process, connection } = voters.get(7n);
+    expect([process.lastContactMs, connection.isLost]).to.deep.equal([100, false]);
+  });
+
   it("keeps no record of a server that is not a member", () => {
     const voters = new VoterTable();
     voters.onNotification(7n, decode(proposal), false, 0);

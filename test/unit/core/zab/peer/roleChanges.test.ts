@@ -436,6 +436,14 @@ describe("a peer that has stopped", () => {
     expect(member.peer.state).to.equal(FOLLOWING);
   });
 
+  it("does not reload a tree that has diverged", () => {
+    const member = new TestPeer().follow();
+    member.endRole({ isDirty: true });
+    member.peer.stop();
+    member.drainDisk();
+    expect(member.events).to.not.include("reload");
+  });
+
   it("starts no election when a reload of its tree completes", () => {
     const member = new TestPeer().follow();
     let completeReload = noop;
@@ -490,6 +498,14 @@ describe("a restore", () => {
     override(leader, { stepDown: (reason: string) => (stepDown(reason), states.push(member.peer.state)) });
     member.drainDisk();
     expect([states, member.events]).to.deep.equal([[LOOKING], ["leader", "install"]]);
+  });
+
+  it("waits for the disk if the leader steps down during the installation", () => {
+    const member = new TestPeer().lead().establishLeader();
+    member.restore();
+    member.peer.leader?.stepDown("no quorum");
+    member.drainDisk();
+    expect([member.peer.state, member.events]).to.deep.equal([LOOKING, ["leader", "install"]]);
   });
 
   it("succeeds if the role ends while it waits for a member", () => {
