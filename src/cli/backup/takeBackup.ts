@@ -3,18 +3,12 @@ import { chmod, copyFile, mkdir, mkdtemp, readdir, rm, stat } from "node:fs/prom
 import { hostname } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { withAbort } from "../../client/abort.ts";
-import {
-  expectedDirectoryIdFileName,
-  newestLogFileName,
-  parseLogName,
-  formatSnapshotName,
-  parseSnapshotName,
-} from "../../core/storage/fileNames.ts";
+import { formatSnapshotName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
-import { readTextFile } from "../../core/storage/atomicFile.ts";
-import { hasCompleteLogs } from "../../core/storage/logDirectoryId.ts";
+import { readBackupFacts, readRecordedLog } from "../../core/storage/logDirectoryId.ts";
 import { classifyTailStrictly, findLastWrittenLog } from "../../core/storage/logReader.ts";
+import { decideLogTrust, isLogDirectoryExpected, isRecordedLogMissing } from "../../core/storage/logTrust.ts";
 import { detectCompression, inspectSnapshot } from "../../core/storage/snapshotFormat.ts";
 import { fsyncDirectory } from "../../node/durableWrites.ts";
 import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";
@@ -233,7 +227,7 @@ async function captureFromDataDir(
     logs: logs === undefined ? snapshotDir : ((await findDataDir(logs)) ?? logs),
   };
   // A member's log directory is identified by its ID instead.
-  const isMember = existsSync(join(snapshotDir, expectedDirectoryIdFileName));
+  const isMember = isLogDirectoryExpected((name) => existsSync(join(snapshotDir, name)));
   if (logs !== undefined && !isMember && !(await hasLogs(sourceDirs.logs))) {
     const problem = `${sourceDirs.logs} contains no transaction logs`;
     if (resolve(sourceDirs.logs) === resolve(snapshotDir))
@@ -245,12 +239,10 @@ async function captureFromDataDir(
         `If no client has connected since the last snapshot, pass --logs ${quoteShellArg(source)} for this run only`,
       );
   }
-  const newestLog = (await readTextFile(nodeFileSystem, snapshotDir, newestLogFileName)) ?? "";
+  const newestLog = (await readRecordedLog(nodeFileSystem, snapshotDir)) ?? "";
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));
-  const newestLogZxid = parseLogName(newestLog);
-  const logNames = await readdir(sourceDirs.logs);
-  if (newestLogZxid !== null && logNames.every((name) => (parseLogName(name) ?? -1n) < newestLogZxid))
+  if (isRecordedLogMissing(newestLog, await readdir(sourceDirs.logs)))
     throw new ZabraError(
       `the member's newest log, ${newestLog}, is not in ${sourceDirs.logs}, so the backup could be missing writes`,
       "mount the member's current dataLogDir volume, or back up another member",
@@ -497,9 +489,9 @@ export async function copyDataDir(dirs: StorageDirs, targetDir: string, options:
     }
 }
 
-/** Rejects if the log directory does not belong to the snapshots. See `LogDirectory`. */
+/** Rejects if the log directory does not belong to the snapshots. */
 async function checkLogDirectory({ snapshots, logs }: StorageDirs): Promise<void> {
-  if (await hasCompleteLogs(nodeFileSystem, { snapshots, logs })) return;
+  if (decideLogTrust(await readBackupFacts(nodeFileSystem, { snapshots, logs })).canBackUp) return;
   throw new ZabraError(
     `log directory ${logs} does not match the snapshots in ${snapshots}, so the backup could be ` +
       "missing writes",

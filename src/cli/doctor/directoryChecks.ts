@@ -1,12 +1,8 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from "node:fs";
 import { access, constants, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import {
-  isDataFile,
-  parseLogName,
-  parseSnapshotName,
-  expectedDirectoryIdFileName,
-} from "../../core/storage/fileNames.ts";
+import { isDataFile, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { isLogDirectoryExpected } from "../../core/storage/logTrust.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { findFileId, resolveExistingPart, type ExpectedFiles } from "../../server/disk/directoryLock.ts";
@@ -137,7 +133,8 @@ export function getSudoPrefix({ dataDir }: Pick<DataLocation, "dataDir">): strin
 export function checkAssumedLogDir({ dataDir, dirs, isLogDirAssumed }: DataLocation): Finding[] {
   const names = listDir(dirs.snapshots) ?? [];
   const hasLogs = names.some((name) => parseLogName(name) !== null);
-  if (isLogDirAssumed !== true || hasLogs || !names.includes(expectedDirectoryIdFileName)) return [];
+  if (isLogDirAssumed !== true || hasLogs || !isLogDirectoryExpected((name) => names.includes(name)))
+    return [];
   const cause = `the server has a separate dataLogDir, so the logs are not in ${dataDir}`;
   const next =
     "unless the logs are lost, run zabra doctor <zoo.cfg> or add --logs <dataLogDir>, and ignore any other advice";
@@ -210,7 +207,7 @@ export function checkLayout(
     return { isEmpty: false, findings: [] };
   const hasSeparateLogDir = dataDir !== dataLogDir;
   // The dry run explains a member's replaced log directory.
-  if (hasSeparateLogDir && snapshots.includes(expectedDirectoryIdFileName) && logs.length === 0)
+  if (hasSeparateLogDir && isLogDirectoryExpected((name) => snapshots.includes(name)) && logs.length === 0)
     return { isEmpty: false, findings: [] };
   return {
     isEmpty: false,

@@ -10,7 +10,6 @@
 import { formatHex, parseHex, toHexString } from "../../../protocol/zxidAndHex.ts";
 import { isError } from "../../util/errorInspection.ts";
 import { readTextFile, replaceTextFile } from "./atomicFile.ts";
-import { findInitializeDirs } from "./dbAutocreate.ts";
 import { finalSnapshotPrefix, formatSnapshotName, shutdownRecordFileName } from "./fileNames.ts";
 import { hasErrorCode, type FileSystem } from "./fileSystem.ts";
 import type { SnapshotFile, StorageDirs, StorageFiles } from "./findDataFiles.ts";
@@ -18,10 +17,9 @@ import { locateTxn } from "./truncation.ts";
 import type { RecoveryListener } from "./types.ts";
 
 /** What a graceful shutdown has left, if the member has not synchronized since. */
-interface Shutdown {
+export interface Shutdown {
   readonly zxid: bigint;
   readonly snapshot: SnapshotFile | null;
-  readonly shouldLoadSnapshot: boolean;
 }
 
 export function formatFinalSnapshotName({ snapshots }: StorageFiles, zxid: bigint): string {
@@ -38,7 +36,6 @@ export async function readShutdown(
   fileSystem: FileSystem,
   dirs: StorageDirs,
   files: StorageFiles,
-  maxJuteLength: number,
 ): Promise<Shutdown | null> {
   if (!files.shutdownFiles.includes(shutdownRecordFileName) || files.snapshots.length === 0) return null;
   const record = await readTextFile(fileSystem, dirs.snapshots, shutdownRecordFileName).catch(
@@ -53,20 +50,10 @@ export async function readShutdown(
   const zxid = match !== null && match[1] === epoch?.trim() ? parseHex(match[2]) : null;
   if (zxid === null) return null;
   const name = formatFinalSnapshotName(files, zxid);
-  if (!files.shutdownFiles.includes(name)) return { zxid, snapshot: null, shouldLoadSnapshot: false };
-  // With the `initialize` file, the operator may have removed the logs to return to an older state.
-  const shouldLoadSnapshot =
-    files.hasUnexpectedId === true &&
-    (await findInitializeDirs(fileSystem, dirs)).length === 0 &&
-    (files.hasLostLogs === true || (await isInNewestLog(fileSystem, dirs, files, maxJuteLength, zxid)));
-  return { zxid, snapshot: { name, zxid, compression: "none" }, shouldLoadSnapshot };
+  return { zxid, snapshot: files.shutdownFiles.includes(name) ? { name, zxid, compression: "none" } : null };
 }
 
-/**
- * A log that has the recorded name but ends early is a stale copy or a restored backup. Only the operator
- * knows which, so the final snapshot must not replace it.
- */
-async function isInNewestLog(
+export async function isInNewestLog(
   fileSystem: FileSystem,
   dirs: StorageDirs,
   { logs }: StorageFiles,

@@ -42,13 +42,6 @@ export interface StorageFiles {
   readonly tempFiles: string[];
   /** Whether the log directory was missing and had to be created. */
   readonly hasNewLogDir: boolean;
-  /**
-   * True if the log directory has been lost or replaced since this member last wrote to it. Set only by
-   * `LogDirectory`.
-   */
-  readonly hasLostLogs?: boolean;
-  /** True if the log directory had no ID or another ID than expected. Set only by `LogDirectory`. */
-  readonly hasUnexpectedId?: boolean;
   /** Names of the files that a graceful shutdown has left, complete or not. See `finalSnapshot.ts`. */
   readonly shutdownFiles: readonly string[];
 }

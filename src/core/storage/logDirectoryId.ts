@@ -1,5 +1,7 @@
+import { assert } from "../../util/assert.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readExistingTextFile, readTextFile, replaceTextFile } from "./atomicFile.ts";
+import { findInitializeDirs } from "./dbAutocreate.ts";
 import { writeEpoch } from "./epochFiles.ts";
 import {
   directoryIdFileName,
@@ -8,6 +10,7 @@ import {
   parseLogName,
 } from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
+import { isInNewestLog, readShutdown, type Shutdown } from "./finalSnapshot.ts";
 import {
   findDataFiles,
   isFileListed,
@@ -16,24 +19,37 @@ import {
   type StorageDirs,
   type StorageFiles,
 } from "./findDataFiles.ts";
-
-/** Recorded as the expected ID if the log directory went missing before it was assigned an ID. */
-const unknownId = "unknown";
+import {
+  decideLogTrust,
+  noFacts,
+  unknownId,
+  type LogFacts,
+  type LogVerdict,
+  type MarkerWrite,
+  type ShutdownFacts,
+} from "./logTrust.ts";
 
 /** Makes the next start distrust the log directory, whatever its ID. */
 export async function markLogsLost(fileSystem: FileSystem, { snapshots }: StorageDirs): Promise<void> {
   await replaceTextFile(fileSystem, snapshots, expectedDirectoryIdFileName, "lost");
 }
 
-/** Checks whether a member's directories hold all of its transactions, without changing them. */
-export async function hasCompleteLogs(fileSystem: FileSystem, dirs: StorageDirs): Promise<boolean> {
+/** Returns the name that dataDir records as the newest log. */
+export function readRecordedLog(fileSystem: FileSystem, snapshotDir: string): Promise<string | null> {
+  return readTextFile(fileSystem, snapshotDir, newestLogFileName);
+}
+
+/** Reads the facts that `LogVerdict.canBackUp` depends on, without changing the directories. */
+export async function readBackupFacts(fileSystem: FileSystem, dirs: StorageDirs): Promise<LogFacts> {
   const expectedId = await readTextFile(fileSystem, dirs.snapshots, expectedDirectoryIdFileName);
-  if (expectedId === null) return true;
-  if ((await fileSystem.list(dirs.logs, false)) === null) return false;
+  if (expectedId === null) return noFacts;
+  const blank = { id: null, trustedId: null, newestLog: null, recordedLog: null };
+  if ((await fileSystem.list(dirs.logs, false)) === null) return { ...noFacts, expectedId, directory: blank };
   const id = await readTextFile(fileSystem, dirs.logs, directoryIdFileName);
-  if (id !== null) return id === expectedId;
-  const { logs } = await findDataFiles(fileSystem, dirs, false);
-  return (await readTextFile(fileSystem, dirs.snapshots, newestLogFileName)) === logs.at(-1)?.name;
+  if (id !== null) return { ...noFacts, expectedId, directory: { ...blank, id } };
+  const newestLog = (await findDataFiles(fileSystem, dirs, false)).logs.at(-1)?.name ?? null;
+  const recordedLog = await readRecordedLog(fileSystem, dirs.snapshots);
+  return { ...noFacts, expectedId, directory: { ...blank, newestLog, recordedLog } };
 }
 
 /**
@@ -47,6 +63,9 @@ export async function hasCompleteLogs(fileSystem: FileSystem, dirs: StorageDirs)
  * Operators move logs without the ID, and delete it with other old files. dataDir therefore also records the
  * name of the newest log, which identifies a directory that has no ID.
  *
+ * Recovery calls `findFiles`, `findShutdown` and `onRecovered` in that order. Each adds facts, and makes the
+ * writes that `decideLogTrust` returns for them.
+ *
  * DIFFERS: Apache ZooKeeper does not detect the loss and votes based on its last snapshot.
  */
 export class LogDirectory {
@@ -59,6 +78,9 @@ export class LogDirectory {
   /** The content of `newestLog` once `#pendingWrite` has completed. */
   #newestLog: string | null = null;
   #pendingWrite: Promise<void> = Promise.resolve();
+  /** What the last recovery has read. */
+  #facts = noFacts;
+  #verdict = decideLogTrust(noFacts);
 
   constructor(disk: FileSystem, dirs: StorageDirs, random: () => number) {
     this.#disk = disk;
@@ -71,67 +93,112 @@ export class LogDirectory {
     return this.#isComplete;
   }
 
+  /** The verdict on what the last recovery has read. Its writes have been made. */
+  get verdict(): LogVerdict {
+    return this.#verdict;
+  }
+
   /** Resolves when no write is in progress. */
   get drained(): Promise<void> {
     return this.#pendingWrite;
   }
 
-  /** Lists the data files and checks that the log directory is the one that dataDir expects. */
+  /** Lists a member's data files and reads the marker files. */
   async findFiles(datadirAutocreate: boolean): Promise<StorageFiles> {
     const fileSystem = wrapDiskErrors(this.#disk, "DISK_FAULT");
     const { snapshots, logs } = this.#dirs;
-    let expectedId: string | null = null;
     const readExpectedId = (): Promise<string | null> =>
       readTextFile(fileSystem, snapshots, expectedDirectoryIdFileName);
     await this.#pendingWrite;
-    // A dataDir written by ZooKeeper or an earlier Zabra release has no expected ID. The missing log
-    // directory is then the only evidence of the loss, so record the loss before recreating the directory.
-    const files = await findDataFiles(this.#disk, this.#dirs, datadirAutocreate, async () => {
-      if ((await readExpectedId()) !== null) return;
-      expectedId = unknownId;
-      await replaceTextFile(fileSystem, snapshots, expectedDirectoryIdFileName, expectedId);
-    });
-    expectedId ??= await readExpectedId();
+    this.#facts = noFacts;
+    this.#verdict = decideLogTrust(noFacts);
+    const files = await findDataFiles(this.#disk, this.#dirs, datadirAutocreate, async () =>
+      this.#addFacts({ wasDirectoryMissing: true, expectedId: await readExpectedId() }),
+    );
+    // The facts describe the disk before the writes.
+    const expectedId = this.#verdict.writes.includes("expectUnknownId") ? null : await readExpectedId();
     const epoch = await readTextFile(fileSystem, snapshots, "currentEpoch");
     const hasSynced = epoch !== null && !/^(0|-1)\s*$/.test(epoch);
-    if (hasSynced && files.snapshots.length + files.logs.length === 0)
-      await writeEpoch(this.#disk, snapshots, "current", 0);
+    await this.#addFacts({
+      expectedId,
+      hasSynced,
+      hasDataFiles: files.snapshots.length + files.logs.length > 0,
+    });
     if (expectedId === null && logs === snapshots) return files;
 
-    const acceptedId = this.#isComplete ? this.#id : null;
-    this.#newestLog = await readTextFile(fileSystem, snapshots, newestLogFileName);
+    const trustedId = this.#isComplete ? this.#id : null;
+    this.#newestLog = await readRecordedLog(fileSystem, snapshots);
     this.#id = await readTextFile(fileSystem, logs, directoryIdFileName);
-    if (this.#id !== null && this.#id === acceptedId) return files;
-    const hasUnexpectedId = expectedId !== null && this.#id !== expectedId;
-    if (this.#id === null) {
-      // A replacement directory would have been assigned an ID before its first log was written.
-      const newestLog = files.logs.at(-1)?.name;
-      if (expectedId === unknownId && newestLog !== undefined) this.#recordNewestLog(newestLog);
-      await this.#pendingWrite;
-      const isOriginal = this.#newestLog === newestLog;
-      await this.#assignId(fileSystem, isOriginal);
-      if (isOriginal) expectedId = this.#id;
-    }
-    this.#isComplete = this.#id === expectedId || expectedId === null || !hasSynced;
-    if (!this.#isComplete) return { ...files, hasUnexpectedId, hasLostLogs: true };
-    if (this.#id !== expectedId) await this.#expectId(fileSystem);
-    return { ...files, hasUnexpectedId };
+    const newestLog = files.logs.at(-1)?.name ?? null;
+    await this.#addFacts({ directory: { id: this.#id, trustedId, newestLog, recordedLog: this.#newestLog } });
+    assert(this.#id !== null, "a checked log directory must have an ID");
+    this.#isComplete = !this.#verdict.hasLostLogs;
+    return files;
   }
 
-  /**
-   * Accepts the directory because no transaction is missing. The original directory stays the expected
-   * one until the member has synchronized, in case its volume is only mounted late.
-   */
-  accept(): void {
-    this.#isComplete = this.#id !== null;
-  }
-
-  /** Rejects a directory that was recognized by the name of its newest log, but lacks transactions. */
-  async reject(): Promise<void> {
-    if (!this.#isComplete) return;
-    this.#isComplete = false;
+  /** Reads what a graceful shutdown has left, and the facts that decide whether to load its snapshot. */
+  async findShutdown(files: StorageFiles, maxJuteLength: number): Promise<Shutdown | null> {
     const fileSystem = wrapDiskErrors(this.#disk, "DISK_FAULT");
-    await markLogsLost(fileSystem, this.#dirs);
+    const dirs = this.#dirs;
+    const record = await readShutdown(fileSystem, dirs, files);
+    if (record === null) return null;
+    await this.#addFacts({ shutdown: { zxid: record.zxid, hasFinalSnapshot: record.snapshot !== null } });
+    if (this.#verdict.finalSnapshot === "checkInitializeFile")
+      await this.#addShutdownFacts({
+        hasInitializeFile: (await findInitializeDirs(fileSystem, dirs)).length > 0,
+      });
+    if (this.#verdict.finalSnapshot === "checkNewestLog")
+      await this.#addShutdownFacts({
+        isInNewestLog: await isInNewestLog(fileSystem, dirs, files, maxJuteLength, record.zxid),
+      });
+    return record;
+  }
+
+  /** Completes the verdict with the zxid that the data reaches. Call this only if there was a shutdown. */
+  async onRecovered(recoveredZxid: bigint): Promise<void> {
+    await this.#addShutdownFacts({ recoveredZxid });
+    if (this.#verdict.endsAtShutdown) this.#isComplete = this.#id !== null;
+  }
+
+  #addShutdownFacts(facts: Partial<ShutdownFacts>): Promise<void> {
+    const { shutdown } = this.#facts;
+    assert(shutdown !== null, "the shutdown record must be read first");
+    return this.#addFacts({ shutdown: { ...shutdown, ...facts } });
+  }
+
+  /** Updates the verdict, and makes the writes that it has gained. */
+  async #addFacts(facts: Partial<LogFacts>): Promise<void> {
+    const madeWrites = this.#verdict.writes;
+    this.#facts = { ...this.#facts, ...facts };
+    this.#verdict = decideLogTrust(this.#facts);
+    const { writes } = this.#verdict;
+    assert(
+      madeWrites.every((write, i) => write === writes[i]),
+      "later facts must not revoke a write",
+    );
+    for (const write of writes.slice(madeWrites.length)) await this.#write(write);
+  }
+
+  #write(write: MarkerWrite): Promise<void> {
+    const fileSystem = wrapDiskErrors(this.#disk, "DISK_FAULT");
+    switch (write) {
+      case "expectUnknownId":
+        return replaceTextFile(fileSystem, this.#dirs.snapshots, expectedDirectoryIdFileName, unknownId);
+      case "resetEpoch":
+        return writeEpoch(this.#disk, this.#dirs.snapshots, "current", 0);
+      case "recordNewestLog":
+        this.#recordNewestLog(this.#facts.directory?.newestLog ?? "none");
+        return this.#pendingWrite;
+      case "assignId":
+        return this.#assignId(fileSystem, false);
+      case "assignExpectedId":
+        return this.#assignId(fileSystem, true);
+      case "expectId":
+        return this.#expectId(fileSystem);
+      case "markLost":
+        this.#isComplete = false;
+        return markLogsLost(fileSystem, this.#dirs);
+    }
   }
 
   /**

@@ -1,4 +1,5 @@
 import { formatHex, getCounter } from "../../../protocol/zxidAndHex.ts";
+import { assert } from "../../util/assert.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
@@ -12,7 +13,7 @@ import {
   type FileHandle,
   type FileSystem,
 } from "./fileSystem.ts";
-import { consumeFinalSnapshot, readShutdown } from "./finalSnapshot.ts";
+import { consumeFinalSnapshot } from "./finalSnapshot.ts";
 import {
   findDataFiles,
   type LogFile,
@@ -29,6 +30,7 @@ import {
   ZxidOrderChecker,
 } from "./logGapsAndDuplicates.ts";
 import { classifyTail, findLastWrittenLog, readLog, type LogScan } from "./logReader.ts";
+import type { LogVerdict } from "./logTrust.ts";
 import { fixSnapshotSuffix, warnIfMisnamedSnapshot } from "./misnamedSnapshots.ts";
 import { inspectSnapshot } from "./snapshotFormat.ts";
 import { readSnapshot, type Inflater } from "./snapshotReader.ts";
@@ -202,7 +204,7 @@ export interface RecoveryResult {
   readonly fileCount: number;
   /** Whether the operator created the `initialize` file. Recovery deletes the file. */
   readonly hadInitializeFile: boolean;
-  /** Whether this member lost its logs and has not synced with a leader since. See `logDirectoryId.ts`. */
+  /** Whether this member lost its logs and has not synced with a leader since. See `logTrust.ts`. */
   readonly hasLostLogs: boolean;
 }
 
@@ -232,17 +234,18 @@ export async function recover(
   const files = await (options.canSyncFromLeader === true
     ? logDirectory.findFiles(options.datadirAutocreate)
     : findDataFiles(disk, dirs, options.datadirAutocreate));
-  let { hasLostLogs = false } = files;
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
   const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
   const fileCount = files.snapshots.length + logs.length;
-  const shutdown = await readShutdown(fileSystem, dirs, { ...files, logs }, options.maxJuteLength);
+  const shutdown = await logDirectory.findShutdown({ ...files, logs }, options.maxJuteLength);
   const finalSnapshot = shutdown?.snapshot ?? null;
-  const snapshots =
-    finalSnapshot !== null && shutdown?.shouldLoadSnapshot === true
-      ? [finalSnapshot, ...files.snapshots]
-      : files.snapshots;
+  const verdictBeforeReplay = logDirectory.verdict;
+  const snapshots = [...files.snapshots];
+  if (verdictBeforeReplay.finalSnapshot === "load") {
+    assert(finalSnapshot !== null, "only an existing final snapshot can be loaded");
+    snapshots.unshift(finalSnapshot);
+  }
   const { file, failedSnapshots, truncatedCount } = await loadNewestSnapshot(
     fileSystem,
     dirs,
@@ -264,7 +267,8 @@ export async function recover(
         "an interrupted first startup",
       { code: "TORN_LOG" },
     );
-  if (loadedZxid !== null && shutdown === null) warnIfLogsLost(dirs, files, loadedZxid, listener);
+  if (loadedZxid !== null && shutdown === null)
+    warnIfLogsLost(dirs, files, verdictBeforeReplay, loadedZxid, listener);
   const hadInitializeFile = await consumeInitializeFile(fileSystem, dirs);
   if (loadedZxid === null) {
     const hasDatabase = logs.length > 0 || hadInitializeFile || canStartEmpty(dirs, options, listener);
@@ -280,7 +284,7 @@ export async function recover(
         replayedLogs: [],
         fileCount,
         hadInitializeFile,
-        hasLostLogs,
+        hasLostLogs: verdictBeforeReplay.hasLostLogs,
       };
   }
   const newerSnapshots = failedSnapshots.filter(
@@ -300,15 +304,15 @@ export async function recover(
   txnSink.finishReplay?.();
   fallbackSink.verify(dirs, replayResult.lastZxid);
   const { lastZxid } = replayResult;
-  if (lastZxid === shutdown?.zxid) {
-    if (hasLostLogs) warnOfReplacedLogs(dirs, lastZxid, listener);
-    logDirectory.accept();
-    hasLostLogs = false;
-  } else if (shutdown !== null) {
-    hasLostLogs ||= files.hasUnexpectedId === true && lastZxid < shutdown.zxid;
-    if (hasLostLogs) await logDirectory.reject();
-    warnIfLogsLost(dirs, { ...files, hasLostLogs }, loadedZxid ?? 0n, listener);
+  if (shutdown !== null) {
+    await logDirectory.onRecovered(lastZxid);
+    const { verdict } = logDirectory;
+    if (!verdict.endsAtShutdown) warnIfLogsLost(dirs, files, verdict, loadedZxid ?? 0n, listener);
+    else if (verdictBeforeReplay.hasLostLogs) warnOfReplacedLogs(dirs, lastZxid, listener);
   }
+  const { hasLostLogs } = logDirectory.verdict;
+  assert(!hasLostLogs || options.canSyncFromLeader === true, "only a member can recover from lost logs");
+  assert(!hasLostLogs || !logDirectory.isComplete, "a directory with lost logs must not count as complete");
   const recovery = { loadedName: file?.name, lastZxid };
   await consumeFinalSnapshot(fileSystem, dirs.snapshots, files, finalSnapshot, recovery, listener);
   // A standalone server logs transactions without writing an epoch.
@@ -425,7 +429,8 @@ function isInterruptedFirstStart(
  */
 function warnIfLogsLost(
   dirs: StorageDirs,
-  { hasNewLogDir, hasLostLogs = false }: StorageFiles,
+  { hasNewLogDir }: StorageFiles,
+  { hasLostLogs }: LogVerdict,
   loadedZxid: bigint,
   listener: RecoveryListener,
 ): void {

@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { expectedDirectoryIdFileName } from "../../core/storage/fileNames.ts";
+import { isLogDirectoryExpected } from "../../core/storage/logTrust.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -43,7 +43,7 @@ export function checkDataDirAccess(settings: Settings, dataDir: string, stat = s
 function getMissingDirHint({ ensemble, disk }: ServerConfig): string {
   const snapshotDir = join(disk.dataDir, "version-2");
   if (ensemble === null || !existsSync(join(snapshotDir, "currentEpoch"))) return "create the directory";
-  if (existsSync(join(snapshotDir, expectedDirectoryIdFileName)))
+  if (isLogDirectoryExpected((name) => existsSync(join(snapshotDir, name))))
     return (
       "mount the directory's volume. If the logs are lost, create the directory so that the server can " +
       "sync its data from the leader"

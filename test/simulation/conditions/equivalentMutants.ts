@@ -17,8 +17,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     '#sendLeaderInfo: this.#phase !== "acceptedOnDisk" -> true': onlyAsserted,
   },
   "src/core/storage/logDirectoryId.ts": {
-    "findFiles: this.#id !== expectedId [2] -> true":
-      "#expectId compares the IDs again before it writes. The condition saves only a read.",
     "restoreId: record !== null -> true":
       "No file is listed under the name null. The condition saves only a listing.",
     "markComplete: !(await hasId()) -> true":
@@ -29,10 +27,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   "src/core/storage/finalSnapshot.ts": {
     "readShutdown: isError(error) -> true":
       "A file system rejects only with errors. The condition narrows the type.",
-  },
-  "src/core/storage/startupRecovery.ts": {
-    "recover: finalSnapshot !== null -> true":
-      "readShutdown sets shouldLoadSnapshot only together with a snapshot. The condition narrows the type.",
   },
   "src/core/zab/peer/learnerManager.ts": {
     "start: !isParticipant -> true":

@@ -105,9 +105,10 @@ export const regressionMutants: Mutants = {
   "general: a member with a replaced log disk votes": {
     patches: [
       {
-        file: "storage/logDirectoryId.ts",
-        before: "hasLostLogs: true",
-        after: "hasLostLogs: files.hasNewLogDir",
+        file: "storage/startupRecovery.ts",
+        before: "const { hasLostLogs } = logDirectory.verdict;",
+        after:
+          "const hasLostLogs = logDirectory.verdict.hasLostLogs && (files.hasNewLogDir || shutdown !== null);",
       },
     ],
   },

@@ -1,5 +1,6 @@
 import { expect } from "chai";
-import { hasCompleteLogs, LogDirectory } from "../../../../src/core/storage/logDirectoryId.ts";
+import { LogDirectory, readBackupFacts } from "../../../../src/core/storage/logDirectoryId.ts";
+import { decideLogTrust } from "../../../../src/core/storage/logTrust.ts";
 import { SeededRandom } from "../../../simulation/random.ts";
 import { createDiskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 
@@ -43,9 +44,21 @@ async function start(changes: Files = {}, memberDirs = dirs) {
   return { logDirectory, files: await logDirectory.findFiles(true) };
 }
 
-describe("hasCompleteLogs", () => {
-  for (const [title, changes, isComplete] of [
+/** Repeats the recovery after a graceful shutdown at zxid 7. */
+async function recoverAfterShutdown(logDirectory: LogDirectory, recoveredZxid: bigint): Promise<void> {
+  putFiles({ "/data/currentEpoch.tmp": "3\n7\n" });
+  await logDirectory.findShutdown(await logDirectory.findFiles(true), 1024);
+  await logDirectory.onRecovered(recoveredZxid);
+}
+
+describe("the check of the log directory before a backup", () => {
+  for (const [title, changes, canBackUp] of [
     ["accepts any directory if no ID is expected", { ...noLogDir, "/data/expectedDirectoryId": null }, true],
+    [
+      "does not inspect the directory if no ID is expected",
+      { "/data/expectedDirectoryId": null, "/logs/directoryId": null, "/logs/snapshot.1": "x" },
+      true,
+    ],
     ["rejects a missing directory", noLogDir, false],
     ["accepts the expected ID", { "/logs/log.5": null }, true],
     ["rejects another ID", { "/logs/directoryId": "B" }, false],
@@ -54,7 +67,7 @@ describe("hasCompleteLogs", () => {
   ] as const)
     it(title, async () => {
       createDisk(changes);
-      expect(await hasCompleteLogs(disk, dirs)).to.equal(isComplete);
+      expect(decideLogTrust(await readBackupFacts(disk, dirs))).to.include({ canBackUp });
     });
 });
 
@@ -63,17 +76,6 @@ describe("LogDirectory", () => {
     it("keeps the expected ID if the directory is missing", async () => {
       await start(noLogDir);
       expect(readText("/data", "expectedDirectoryId")).to.equal("A");
-    });
-
-    it("reports an unexpected ID only if another ID is expected", async () => {
-      for (const [expectedId, hasUnexpectedId] of [
-        ["A", false],
-        [null, false],
-        ["B", true],
-      ] as const)
-        expect((await start({ "/data/expectedDirectoryId": expectedId })).files).to.include({
-          hasUnexpectedId,
-        });
     });
 
     it("resets the epoch if all snapshots and logs are gone, but does not create it", async () => {
@@ -93,11 +95,12 @@ describe("LogDirectory", () => {
     beforeEach(async () => void ({ logDirectory } = await start({ "/logs/directoryId": "B" })));
 
     it("still reports lost logs after a reload", async () => {
-      expect(await logDirectory.findFiles(true)).to.include({ hasLostLogs: true });
+      await logDirectory.findFiles(true);
+      expect(logDirectory.verdict).to.include({ hasLostLogs: true });
     });
 
     it("keeps identifying the original directory", async () => {
-      await logDirectory.reject();
+      await recoverAfterShutdown(logDirectory, 6n);
       disk.eraseFile("/logs/directoryId");
       await logDirectory.restoreId();
       logDirectory.onLogCreated("log.9");
@@ -113,7 +116,7 @@ describe("LogDirectory", () => {
     const changes = { "/data/expectedDirectoryId": null, "/data/directoryId": "B" };
     const { logDirectory } = await start(changes, sharedDirs);
     await logDirectory.checkNotReplaced();
-    logDirectory.accept();
+    await recoverAfterShutdown(logDirectory, 7n);
     await logDirectory.markComplete();
     expect(logDirectory.isComplete).to.equal(false);
   });

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { replaceTextFile } from "../../../../src/core/storage/atomicFile.ts";
 import { loadEpochs, writeEpoch } from "../../../../src/core/storage/epochFiles.ts";
+import { recordShutdown } from "../../../../src/core/storage/finalSnapshot.ts";
 import { LogDirectory } from "../../../../src/core/storage/logDirectoryId.ts";
 import { SeededRandom } from "../../../simulation/random.ts";
 import { createDiskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
@@ -22,8 +23,8 @@ describe("the currentEpoch that a member reports in elections", () => {
     const epochs: number[] = [];
     for (const logDir of logDirs) {
       logDirectory = new LogDirectory(disk, { snapshots: snapshotDir, logs: logDir }, () => random.next());
-      const { hasLostLogs } = await logDirectory.findFiles(true);
-      epochs.push(hasLostLogs === true ? 0 : (await loadEpochs(disk, snapshotDir, 0n)).current);
+      await logDirectory.findFiles(true);
+      epochs.push(logDirectory.verdict.hasLostLogs ? 0 : (await loadEpochs(disk, snapshotDir, 0n)).current);
     }
     return epochs;
   }
@@ -159,10 +160,14 @@ describe("the currentEpoch that a member reports in elections", () => {
 
     it("survives a reload only while an accepted replacement directory stays in place", async () => {
       await startWithLogDirs(replacementLogDir);
-      logDirectory.accept();
-      expect(await logDirectory.findFiles(true)).to.not.have.property("hasLostLogs");
+      await recordShutdown(disk, snapshotDir, 0n);
+      await logDirectory.findShutdown(await logDirectory.findFiles(true), 1024);
+      await logDirectory.onRecovered(0n);
+      await logDirectory.findFiles(true);
+      expect(logDirectory.verdict.hasLostLogs).to.equal(false);
       await replaceTextFile(disk, replacementLogDir, "directoryId", "another volume");
-      expect(await logDirectory.findFiles(true)).to.include({ hasLostLogs: true });
+      await logDirectory.findFiles(true);
+      expect(logDirectory.verdict.hasLostLogs).to.equal(true);
     });
 
     it("does not depend on the old log directory if the member has never synchronized", async () => {

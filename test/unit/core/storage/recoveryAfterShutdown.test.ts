@@ -4,6 +4,7 @@ import { shutdownRecordFileName } from "../../../../src/core/storage/fileNames.t
 import { wrapDiskErrors } from "../../../../src/core/storage/fileSystem.ts";
 import { readShutdown } from "../../../../src/core/storage/finalSnapshot.ts";
 import { findDataFiles } from "../../../../src/core/storage/findDataFiles.ts";
+import { LogDirectory } from "../../../../src/core/storage/logDirectoryId.ts";
 import { recover } from "../../../../src/core/storage/startupRecovery.ts";
 import { defaultStorageOptions } from "../../../harness/defaultOptions.ts";
 import { RecordingSink } from "../../../harness/recordingSink.ts";
@@ -78,6 +79,19 @@ describe("recovery after a graceful shutdown at zxid 1:5", () => {
     });
   });
 
+  it("warns of missing data if the log directory and the final snapshot are gone", async () => {
+    disk.unmount(dirs.logs);
+    disk.eraseFile(finalSnapshotPath);
+    expect(await start()).to.deep.equal({ snapshotZxid: 0n, hasLostLogs: true, codes: ["MISSING_DATA"] });
+  });
+
+  it("looks for neither the initialize file nor the last transaction in the expected directory", async () => {
+    const logDirectory = new LogDirectory(disk, dirs, () => 0);
+    const files = await logDirectory.findFiles(true);
+    disk.faultInjector = ({ path }) => (path.startsWith("/logs") ? createDiskError("EIO", path) : null);
+    expect(await logDirectory.findShutdown(files, maxJuteLength)).to.include({ zxid: shutdownZxid });
+  });
+
   it("reports lost logs, instead of failing, if the final snapshot is incomplete too", async () => {
     disk.unmount(dirs.logs);
     putText(finalSnapshotPath, "ZKSN");
@@ -122,7 +136,7 @@ describe("recovery after a graceful shutdown at zxid 1:5", () => {
     async function read(afterListing: () => void = () => undefined) {
       const files = await findDataFiles(disk, dirs, true);
       afterListing();
-      return readShutdown(wrapDiskErrors(disk, "DISK_FAULT"), dirs, files, maxJuteLength);
+      return readShutdown(wrapDiskErrors(disk, "DISK_FAULT"), dirs, files);
     }
 
     function failRecord(code: string): void {
