@@ -10,11 +10,12 @@ function listFiles(directory: string, suffix: string): string[] {
 export const targets: readonly Target[] = [
   ...listFiles("src/core/zab/election", ".ts").map((file) => ({ file })),
   { file: "src/core/zab/leader/epochAgreement.ts" },
+  { file: "src/core/storage/logTrust.ts" },
   { file: "src/core/storage/logDirectoryId.ts" },
   { file: "src/core/storage/finalSnapshot.ts", filter: /^(readShutdown|isInNewestLog):/ },
   {
     file: "src/core/storage/startupRecovery.ts",
-    filter: /^recover:.*(shutdown|finalSnapshot|hasLostLogs|hasUnexpectedId)/,
+    filter: /^recover:.*(shutdown|finalSnapshot|hasLostLogs|verdict)/,
   },
   ...listFiles("src/core/zab/peer", ".ts").map((file) => ({ file })),
 ];
@@ -31,6 +32,7 @@ export const testFiles: readonly string[] = [
   "test/unit/core/storage/finalSnapshot.test.ts",
   "test/unit/core/storage/logDirectory.test.ts",
   "test/unit/core/storage/logDirectoryId.test.ts",
+  "test/unit/core/storage/logTrust.test.ts",
   "test/unit/core/storage/recoveryAfterShutdown.test.ts",
   "test/unit/core/storage/startupRecovery.test.ts",
   "test/simulation/election.test.ts",
