@@ -5,6 +5,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   "src/core/zab/election/fastLeaderElection.ts": {
     "conflictingVoters: sids.length > 0 -> true": "Both branches then return an empty list.",
     "#decide: leader === this.#local.sid -> false": "The condition selects only assertions, which hold.",
+    "#hasOracleQuorum: this.#hasCountedVote -> true":
+      "A quorum needs a stored vote for the proposal, which must name a voter. That proposal is either adopted " +
+      "from a counted vote, or is this voter's own, which startElection counts unless the server abstains.",
     "#countVote: !this.#isVoter(sid) -> false":
       "handleNotification returns earlier for a non-voter, and a server broadcasts to itself only if it is a " +
       "voter. The socket layer delivers no notification with this server's own ID.",

@@ -254,10 +254,9 @@ export class FastLeaderElection {
   /** Handles the timeout that fires if no notification arrives by `deadlineMs`. */
   tick(nowMs: number): void {
     if (nowMs < this.deadlineMs) return;
-    const isDeferralOver = nowMs >= (this.#deferredCandidacy?.deadlineMs ?? Infinity);
-    if (isDeferralOver) this.#endDeferredCandidacy();
+    if (nowMs >= (this.#deferredCandidacy?.deadlineMs ?? Infinity)) this.#endDeferredCandidacy();
     if (this.#phase.name === "finalizing") {
-      assert(isDeferralOver || nowMs >= this.#phase.deadlineMs, "the finalize wait must not end early");
+      assert(nowMs >= this.#phase.deadlineMs, "the finalize wait must not end early");
       return this.#decide(this.#toVote(this.#proposal));
     }
     if (this.#hasOracleQuorum()) return this.#decide(this.#toVote(this.#proposal));

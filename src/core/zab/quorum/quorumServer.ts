@@ -1,5 +1,6 @@
 import { ZabraError } from "../../../util/zabraError.ts";
 import { parseIpAddress } from "../../auth/providers/ip.ts";
+import { noVote } from "../election/votes.ts";
 
 /** The address that other peers use to reach a server: a host, a quorum port and an election port. */
 export interface ServerAddress {
@@ -47,6 +48,12 @@ export function parseQuorumServer(sid: bigint, text: string): QuorumServer {
       key: `server.${sid}`,
     });
   };
+  // DIFFERS: ZooKeeper accepts this ID. An election could then count an empty proposal as a vote, and loop.
+  if (BigInt.asIntN(64, sid) === noVote)
+    throw new ZabraError(`server.${sid}: in an election, this ID stands for no server`, "use another ID", {
+      code: "MEMBERS",
+      key: `server.${sid}`,
+    });
   const [addressList, clientText = "", secureClientText, ...extraParts] = javaSplit(text, ";");
   // DIFFERS: ZooKeeper 3.10 accepts extra parts and then silently ignores the secure address.
   if (extraParts.length > 0) return fail("too many ';' separators, expected at most two");

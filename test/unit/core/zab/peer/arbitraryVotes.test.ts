@@ -21,18 +21,7 @@ const sids = [1n, 2n, 2n, 2n, 3n, 3n, 3n, 4n, 5n, 9n];
 const zxids = [noVote, -2n, -1n, 0n, 0n, 5n, ensembleZxid - 1n, ensembleZxid, ensembleZxid + 1n, maxLong];
 const epochs = [noVote, -1n, 0n, 0n, 1n, 1n, 1n, 2n, maxLong];
 const versions = [0, 2, 2, 2, 2, 2, 2, ...Object.values(VoteVersion)];
-const memberLists = [
-  "1,2,3",
-  "1,2,3",
-  "1,2",
-  "1",
-  "2,3",
-  "1,2,3,4,5",
-  "1,4",
-  "3,4,5",
-  "1:observer,2,3",
-  `1,2,3,${noVote}`,
-];
+const memberLists = ["1,2,3", "1,2,3", "1,2", "1", "2,3", "1,2,3,4,5", "1,4", "3,4,5", "1:observer,2,3"];
 const weights = ["", "", "", "", "group.1=1:2:3\nweight.1=0\n", "group.1=1:2:3\nweight.2=5\n"];
 const dataStates = [
   ...Array.from({ length: 4 }, () => ({ dataLoss: null, lastZxid: ensembleZxid })),

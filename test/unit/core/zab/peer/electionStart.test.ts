@@ -121,7 +121,8 @@ describe("LookingState", () => {
   });
 
   it("counts a vote whose configuration is missing, empty or invalid", () => {
-    for (const config of [null, "", "server.1=invalid"]) {
+    // The last configuration has the ID that stands for no server.
+    for (const config of [null, "", "server.1=invalid", `server.${-(2n ** 63n)}=h:1:2\nversion=5`]) {
       const { lookingState, events, receive, tickAt } = setUp();
       lookingState.startElection();
       receive(2n, { config });

@@ -118,6 +118,7 @@ describe("QuorumConfig", () => {
       ["server.1=[::1:1:2", /IPv6/],
       ["server.1=a:1:2:observer|b:1:2:participant", /must specify the same role/],
       ["server.x=a:1:2", /'x' is not an integer/],
+      ["server.-9223372036854775808=a:1:2", /stands for no server/],
       ["server.1=a:1:2;b:c:3", /not a valid client address/],
       ["server.1=a:1:2\ngroup.1=1\ngroup.2=1", /in both group.1 and group.2/],
       ["server.1=a:1:2\nserver.2=a:3:4\ngroup.1=1", /server.2 does not belong to any group/],
