@@ -398,7 +398,7 @@ export class LearnerSync {
         `the leader's epoch ${this.#epoch} is older than the accepted epoch ${acceptedEpoch}`,
       );
     if (this.#isAheadOfLeader())
-      return this.#fail("the leader is missing transactions that this server has logged");
+      return this.#fail("the leader may be missing transactions that this server has logged");
     if (this.#epoch === acceptedEpoch) return this.#sendAckEpoch(-1);
     this.#phase = "accepting";
     // Exclude a server that abstained from the epoch quorum only if the leader is not established yet. An

@@ -1,4 +1,5 @@
 import { PeerState } from "../../../../protocol/records/election.ts";
+import { getEpoch } from "../../../../protocol/zxidAndHex.ts";
 import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import { isElected } from "../election/staleVotes.ts";
@@ -122,7 +123,11 @@ export class LearnerManager {
         lastLoggedZxid: lastZxid,
         needsSnapshot: history.needsSnapshot || !history.canTruncate,
         hasAbstained,
-        leader: { currentEpoch: Number(vote.peerEpoch), lastZxid: vote.zxid },
+        // Until it is established, a designated leader has epoch -1. It has logged at least the reconfiguration.
+        leader: {
+          currentEpoch: vote.peerEpoch === -1n ? getEpoch(vote.zxid) : Number(vote.peerEpoch),
+          lastZxid: vote.zxid,
+        },
         configVersion: committed.version,
         proposedConfigVersion: this.#proposedConfigVersion,
       },

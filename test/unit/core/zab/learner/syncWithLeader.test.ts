@@ -488,13 +488,13 @@ describe("LearnerSync", () => {
     const respondToLeaderInfo = (state: Partial<LearnerState>): string | undefined =>
       new TestLearner(state).deliverAndSettle(PacketType.LEADERINFO, makeZxid(2, 0)).takeActions().at(-1);
     expect(respondToLeaderInfo({ needsSnapshot: true, leader: laggingLeader })).to.match(
-      /^fail: the leader is missing transactions/,
+      /^fail: the leader may be missing transactions/,
     );
     expect(respondToLeaderInfo({ needsSnapshot: true, leader: establishedLeader })).to.equal("ACKEPOCH 0");
     const observerState = { needsSnapshot: true, isParticipant: false, leader: laggingLeader };
     expect(respondToLeaderInfo(observerState)).to.equal("ACKEPOCH 0");
     expect(respondToLeaderInfo({ ...observerState, isPendingVoter: true })).to.match(
-      /^fail: the leader is missing transactions/,
+      /^fail: the leader may be missing transactions/,
     );
     // Without needsSnapshot, the learner reports its real last zxid and leaves this check to the leader.
     expect(respondToLeaderInfo({ leader: laggingLeader })).to.equal("ACKEPOCH 100000002");
