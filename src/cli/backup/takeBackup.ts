@@ -2,9 +2,11 @@ import { closeSync, constants, existsSync, openSync } from "node:fs";
 import { chmod, copyFile, mkdir, mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
+import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { withAbort } from "../../client/abort.ts";
 import { formatSnapshotName, parseSnapshotName } from "../../core/storage/fileNames.ts";
-import { hasErrorCode } from "../../core/storage/fileSystem.ts";
+import { hasErrorCode, wrapDiskErrors } from "../../core/storage/fileSystem.ts";
+import { readShutdownZxid } from "../../core/storage/finalSnapshot.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { readBackupFacts, readRecordedLog } from "../../core/storage/logDirectoryId.ts";
 import { classifyTailStrictly, findLastWrittenLog } from "../../core/storage/logReader.ts";
@@ -240,8 +242,18 @@ async function captureFromDataDir(
       );
   }
   const newestLog = (await readRecordedLog(nodeFileSystem, snapshotDir)) ?? "";
+  const facts = await readBackupFacts(nodeFileSystem, sourceDirs);
+  const zxid = await readShutdownZxid(wrapDiskErrors(nodeFileSystem, "DISK_FAULT"), snapshotDir);
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));
+  const shutdown = zxid === null ? null : { zxid, hasFinalSnapshot: false, recoveredZxid: state.zxid };
+  if (shutdown !== null && decideLogTrust({ ...facts, shutdown }).hasLostLogs)
+    throw new ZabraError(
+      `the logs in ${sourceDirs.logs} end before the member's shutdown at ${formatHex(shutdown.zxid)}, so the ` +
+        "backup would be missing writes",
+      "mount the member's current dataLogDir volume, or back up another member",
+      { code: "FAILED" },
+    );
   if (isRecordedLogMissing(newestLog, await readdir(sourceDirs.logs)))
     throw new ZabraError(
       `the member's newest log, ${newestLog}, is not in ${sourceDirs.logs}, so the backup could be missing writes`,

@@ -38,7 +38,15 @@ export async function readShutdown(
   files: StorageFiles,
 ): Promise<Shutdown | null> {
   if (!files.shutdownFiles.includes(shutdownRecordFileName) || files.snapshots.length === 0) return null;
-  const record = await readTextFile(fileSystem, dirs.snapshots, shutdownRecordFileName).catch(
+  const zxid = await readShutdownZxid(fileSystem, dirs.snapshots);
+  if (zxid === null) return null;
+  const name = formatFinalSnapshotName(files, zxid);
+  return { zxid, snapshot: files.shutdownFiles.includes(name) ? { name, zxid, compression: "none" } : null };
+}
+
+/** Returns the zxid of the last graceful shutdown, or null if the member has synchronized since. */
+export async function readShutdownZxid(fileSystem: FileSystem, snapshotDir: string): Promise<bigint | null> {
+  const record = await readTextFile(fileSystem, snapshotDir, shutdownRecordFileName).catch(
     (error: unknown) => {
       // A tool can read the directory while the server synchronizes.
       if (isError(error) && hasErrorCode(error.cause, "ENOENT")) return null;
@@ -46,11 +54,8 @@ export async function readShutdown(
     },
   );
   const match = /^(\d+)\n(\w+)\n$/.exec(record ?? "");
-  const epoch = await readTextFile(fileSystem, dirs.snapshots, "currentEpoch");
-  const zxid = match !== null && match[1] === epoch?.trim() ? parseHex(match[2]) : null;
-  if (zxid === null) return null;
-  const name = formatFinalSnapshotName(files, zxid);
-  return { zxid, snapshot: files.shutdownFiles.includes(name) ? { name, zxid, compression: "none" } : null };
+  const epoch = await readTextFile(fileSystem, snapshotDir, "currentEpoch");
+  return match !== null && match[1] === epoch?.trim() ? parseHex(match[2]) : null;
 }
 
 export async function isInNewestLog(

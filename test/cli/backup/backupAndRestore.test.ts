@@ -211,6 +211,21 @@ describe("the backup and restore tooling", function () {
     expect(stderr).to.include("does not match the snapshots in");
   });
 
+  it("refuses to back up a stale copy of a member's logs that ends before its shutdown", async () => {
+    await zk.create("/app");
+    const dataDir = join(tempDir, "data");
+    const write = (name: string, text: string) => writeFileSync(join(dataDir, "version-2", name), text);
+    write("expectedDirectoryId", "1");
+    write("newestLog", "log.1");
+    write("currentEpoch", "0");
+    write("currentEpoch.tmp", "0\nffff\n");
+    const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir);
+    expect([code, readdirSync(backupsDir)]).to.deep.equal([1, []]);
+    expect(stderr).to.include("end before the member's shutdown at 0xffff");
+    write("currentEpoch.tmp", "0\n1\n");
+    expect((await runCli("backup", backupsDir, "--from", dataDir)).code).to.equal(0);
+  });
+
   it("refuses to back up a transaction log whose last record has a corrupt length", async () => {
     const dataDir = getGoldenDiskPath("damaged_len_beyond/data");
     const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir);

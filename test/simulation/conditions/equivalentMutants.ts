@@ -28,7 +28,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       "Each caller has assigned or checked the ID. The condition narrows the type.",
   },
   "src/core/storage/finalSnapshot.ts": {
-    "readShutdown: isError(error) -> true":
+    "readShutdownZxid: isError(error) -> true":
       "A file system rejects only with errors. The condition narrows the type.",
   },
   "src/core/zab/peer/learnerManager.ts": {

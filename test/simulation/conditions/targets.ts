@@ -12,7 +12,7 @@ export const targets: readonly Target[] = [
   { file: "src/core/zab/leader/epochAgreement.ts" },
   { file: "src/core/storage/logTrust.ts" },
   { file: "src/core/storage/logDirectoryId.ts" },
-  { file: "src/core/storage/finalSnapshot.ts", filter: /^(readShutdown|isInNewestLog):/ },
+  { file: "src/core/storage/finalSnapshot.ts", filter: /^(readShutdown|readShutdownZxid|isInNewestLog):/ },
   {
     file: "src/core/storage/startupRecovery.ts",
     filter: /^recover:.*(shutdown|finalSnapshot|hasLostLogs|verdict)/,
