@@ -51,6 +51,25 @@ class Inode {
     return this.#length;
   }
 
+  get isSynced(): boolean {
+    return this.#unsyncedChanges.length === 0;
+  }
+
+  /** The content before the first byte that a power loss could change. */
+  get durablePrefix(): Uint8Array {
+    let length = this.#length;
+    for (const { startOffset } of this.#unsyncedChanges) length = Math.min(length, startOffset);
+    return this.#buffer.subarray(0, length);
+  }
+
+  /** Returns a copy without the unsynced changes. */
+  revert(): Inode {
+    const image = new Inode(this.content.slice());
+    for (const { startOffset, previousLength, overwrittenBytes } of this.#unsyncedChanges.toReversed())
+      image.#undo(startOffset, previousLength, overwrittenBytes);
+    return image;
+  }
+
   applyChange(change: FileChange): void {
     const previousLength = this.#length;
     const startOffset = change.kind === "write" ? change.position : change.length;
@@ -97,9 +116,7 @@ class Inode {
    */
   createCrashImage(random: SeededRandom): Inode {
     if (this.#unsyncedChanges.length === 0) return this.copy();
-    const image = new Inode(this.content.slice());
-    for (const { startOffset, previousLength, overwrittenBytes } of this.#unsyncedChanges.toReversed())
-      image.#undo(startOffset, previousLength, overwrittenBytes);
+    const image = this.revert();
     for (const { sectorChange } of this.#unsyncedChanges) {
       const outcome = random.nextInt(4);
       if (outcome === 0) continue;
@@ -242,6 +259,29 @@ export class SimulatedDisk implements FileSystem {
   /** Like `getFiles`, but for one file. */
   getFile(directory: string, name: string): Uint8Array | undefined {
     return this.#directories.get(directory)?.entries.get(name)?.content;
+  }
+
+  /** Returns the part of a file that survives every power loss, or undefined if the file may be missing. */
+  getDurableFile(directory: string, name: string): Uint8Array | undefined {
+    const dir = this.#directories.get(directory);
+    return dir?.entries.has(name) === true ? dir.syncedEntries.get(name)?.durablePrefix : undefined;
+  }
+
+  /** Like `getFiles`, but after a power loss that drops every unsynced change. */
+  getSyncedFiles(directory: string): Map<string, Uint8Array> {
+    const entries = this.#directories.get(directory)?.syncedEntries ?? [];
+    return new Map(
+      Array.from(entries, ([name, inode]) => [name, (inode.isSynced ? inode : inode.revert()).content]),
+    );
+  }
+
+  listNames(directory: string): Iterable<string> {
+    return this.#directories.get(directory)?.entries.keys() ?? [];
+  }
+
+  hasUnsyncedData(path: string): boolean {
+    const [dir, name] = this.#resolvePath(path);
+    return dir.entries.get(name)?.isSynced === false;
   }
 
   /** Flips the given bits of one byte in a file, and syncs the file. */

@@ -48,6 +48,8 @@ export class Cluster {
   readonly slowDiskSids = new Set<bigint>();
   /** Number of actions passed to `schedule()` that have not run yet. */
   pendingActionCount = 0;
+  /** Called with each new process, before it starts. */
+  onProcessCreated: ((process: SimulatedProcess) => void) | null = null;
   readonly #options: ClusterOptions;
   readonly #deps: ProcessDeps & ViolationReporter;
   readonly #processes = new Map<bigint, SimulatedProcess>();
@@ -164,6 +166,7 @@ export class Cluster {
     };
     rejectWritesAfterClose(process);
     this.#processes.set(sid, process);
+    this.onProcessCreated?.(process);
     void process.start();
   }
 

@@ -38,10 +38,10 @@ export function listSnapshots(disk: SimulatedDisk, dirs: StorageDirs): DataFile[
 }
 
 /** Returns the offset of each valid record in a log, followed by the end offset of the last one. */
-export function findRecordOffsets(log: Uint8Array): number[] {
+export function findRecordOffsets(log: Uint8Array, startOffset = logHeaderBytes): number[] {
   const view = new DataView(log.buffer, log.byteOffset, log.length);
-  const offsets = [logHeaderBytes];
-  for (let offset = logHeaderBytes; offset + recordHeaderBytes <= log.length; offsets.push(offset)) {
+  const offsets = [startOffset];
+  for (let offset = startOffset; offset + recordHeaderBytes <= log.length; offsets.push(offset)) {
     const bodyStart = offset + recordHeaderBytes;
     const bodyEnd = bodyStart + view.getUint32(offset + 8);
     const isComplete = bodyEnd > bodyStart && bodyEnd < log.length && log[bodyEnd] !== 0;
@@ -52,7 +52,7 @@ export function findRecordOffsets(log: Uint8Array): number[] {
 }
 
 /** Returns the zxid of each valid record in a log. */
-export function readZxids({ bytes }: DataFile): bigint[] {
+export function readZxids({ bytes }: Pick<DataFile, "bytes">): bigint[] {
   return findRecordOffsets(bytes)
     .slice(0, -1)
     .map((offset) => readRecordZxid(bytes, offset + recordHeaderBytes, bytes.length));

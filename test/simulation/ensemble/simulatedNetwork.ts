@@ -53,6 +53,8 @@ export class SimulatedNetwork {
   shouldBreakSnapshots = false;
   /** Called with everything that a server sends or writes, if the run records its output. */
   recordOutput: ((label: string, bytes: Uint8Array | null) => void) | null = null;
+  /** Called with both ends of each new connection. */
+  onStream: ((localSocket: SimulatedSocket, remoteSocket: SimulatedSocket) => void) | null = null;
 
   constructor(time: VirtualTime, random: SeededRandom) {
     this.time = time;
@@ -173,6 +175,7 @@ export class SimulatedNetwork {
     const remoteSocket = new SimulatedSocket(this, to);
     localSocket.peer = remoteSocket;
     remoteSocket.peer = localSocket;
+    this.onStream?.(localSocket, remoteSocket);
     return [localSocket, remoteSocket];
   }
 }
@@ -189,6 +192,8 @@ export class SimulatedSocket {
   unsentBytes = 0;
   /** Called once all sent data has been delivered. */
   onDrain: (() => void) | null = null;
+  /** Called with the data that this end sends. */
+  onSend: ((bytes: Uint8Array) => void) | null = null;
   readonly #network: SimulatedNetwork;
   /**
    * Arrival time of the most recently scheduled delivery. To preserve ordering, later data never arrives
@@ -211,6 +216,7 @@ export class SimulatedSocket {
     if (this.isClosed) return;
     this.#network.recordOutput?.(`packets ${this.owner.sid}>${this.peer?.owner.sid}`, bytes);
     const copy = copyToPool(bytes);
+    this.onSend?.(copy);
     this.unsentBytes += copy.length;
     this.peer?.scheduleDelivery(this, () => {
       this.#onDelivered(copy.length);

@@ -17,6 +17,7 @@ import { BoundsChecker } from "./oracles/bounds.ts";
 import { FaultModel } from "./oracles/faultModel.ts";
 import { History, type Proposal } from "./oracles/history.ts";
 import { LivenessCheck } from "./oracles/liveness.ts";
+import { ProtocolOracles } from "./oracles/protocol/protocolOracles.ts";
 import { ReplyOracle } from "./oracles/replyOracle.ts";
 import { toHex } from "./oracles/reporter.ts";
 import { checkAgreement, checkNoLeaks, checkStatus } from "./oracles/serverChecks.ts";
@@ -118,6 +119,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   readonly #cluster: Cluster;
   readonly #faultModel: FaultModel;
   readonly #storageOracle: StorageOracle;
+  readonly #protocolOracles: ProtocolOracles;
   readonly #dataFaults: DataFaultInjector;
   readonly #faultInjector: FaultInjector;
   readonly #workloads: readonly Workload[];
@@ -157,7 +159,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
         onEphemeralsRemoved: (sessionId, czxids, proposal) =>
           this.#checkEphemeralOwner(sessionId, czxids, proposal),
       },
-      !settings.server.prep.skipAcl,
+      settings.server,
     );
     this.replyOracle = new ReplyOracle(this.history);
 
@@ -183,6 +185,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     const cluster = (this.#cluster = new Cluster(clusterOptions, this, this.#forkRandom()));
     this.#faultModel = new FaultModel(cluster);
     this.#storageOracle = new StorageOracle(cluster, this.history, this.#faultModel);
+    this.#protocolOracles = new ProtocolOracles(cluster, this.history, this.#faultModel);
     this.#dataFaults = new DataFaultInjector(cluster, this.#faultModel);
 
     this.#workloads = (options.workloads ?? mutant?.workloads ?? swarm.workloads)
@@ -388,6 +391,9 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     if (unfinishedClient !== undefined)
       this.reportDataLoss(`client ${unfinishedClient.name} was not served after fault injection stopped`);
     for (const session of this.#sessions) session.stop(this.#random.chance(0.5));
+    if (this.faultFreeSinceMs !== Infinity)
+      for (const { id, timeoutMs } of this.#sessions)
+        this.#protocolOracles.sessions.expectExpiry(id, timeoutMs);
     await this.#runUntil(
       () => false,
       maxSessionTimeoutMs + Math.max(sessionlessCnxnTimeoutMs * 2, 4000) + 4 * tickTimeMs,
@@ -410,9 +416,12 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   readonly processListener: ProcessListener = {
     onStorageCreated: (sid, storage) => {
       const process = this.getProcess(sid);
-      if (process !== null) this.#storageOracle.instrument(process, storage);
+      if (process === null) return;
+      this.#storageOracle.instrument(process, storage);
+      this.#protocolOracles.instrumentStorage(sid, storage);
     },
     onServing: (sid, epoch, lastZxid) => {
+      this.#protocolOracles.onServing(sid, epoch, lastZxid);
       if (epoch === null) this.history.commit(sid, lastZxid);
       else {
         // An epoch regression is tolerated if more servers have lost data than the fault model allows,
@@ -435,6 +444,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     onProposed: (leaderSid, zxid, data, request) => {
       if (zxid > this.#newestProposedZxid) this.#newestProposedZxid = zxid;
       const proposedMs = this.time.nowMs;
+      this.#protocolOracles.onProposed(leaderSid, data, request);
       this.history.onProposed({
         zxid,
         leaderSid,
@@ -448,7 +458,9 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     onApplied: (sid, { zxid, data }, previousZxid, isCommitted) => {
       this.history.onApplied(sid, zxid, data);
       if (previousZxid !== null) this.history.checkNoGap(sid, previousZxid, zxid);
-      if (isCommitted) this.history.commit(sid, zxid);
+      if (!isCommitted) return;
+      this.#protocolOracles.onCommit(sid, zxid);
+      this.history.commit(sid, zxid);
     },
     onDigestMismatch: (sid, message) => {
       if (!this.#dataFaults.hasInjectedCorruption) this.reportDataLoss(`server ${sid}: ${message}`);
@@ -472,6 +484,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   sendToClient(connection: ClientConnection, bytes: Uint8Array | null): void {
     this.network.recordOutput?.(`reply ${connection.sessionId}`, bytes);
+    if (bytes !== null) this.#protocolOracles.sessions.onOutput(connection, bytes);
     const session = connection.transport;
     if (session instanceof ClientSession)
       this.time.scheduleSync(clientDelayMs, () => session.receive(connection, bytes));

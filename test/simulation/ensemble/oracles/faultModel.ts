@@ -8,6 +8,8 @@ import { currentRelease } from "../release.ts";
 export class FaultModel {
   /** Servers that have synchronized with a leader, and have not lost data to a fault since. */
   readonly #sidsWithData = new Set<bigint>();
+  /** Servers that have lost data to a fault, and have not synchronized since. */
+  readonly #sidsWithLostData = new Set<bigint>();
   /** Servers whose newest log has corruption that is indistinguishable from a torn write. */
   readonly #silentlyTruncatedSids = new Set<bigint>();
   /** Servers whose current disk has had files corrupted or removed. The damage can outlast a synchronization. */
@@ -24,6 +26,12 @@ export class FaultModel {
   onDataLost(sid: bigint): void {
     this.#hasLostData = true;
     this.#sidsWithData.delete(sid);
+    this.#sidsWithLostData.add(sid);
+  }
+
+  /** Returns whether the server has lost data to a fault, and has not synchronized since. */
+  isMissingData(sid: bigint): boolean {
+    return this.#sidsWithLostData.has(sid);
   }
 
   onFilesAltered(sid: bigint): void {
@@ -48,6 +56,7 @@ export class FaultModel {
   /** Called when the server has synchronized with an established leader. */
   onSynchronized(sid: bigint): void {
     this.#sidsWithData.add(sid);
+    this.#sidsWithLostData.delete(sid);
     this.#emptiedSids.delete(sid);
     this.#silentlyTruncatedSids.delete(sid);
   }

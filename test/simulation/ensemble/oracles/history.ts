@@ -1,6 +1,9 @@
+import { ErrorCode } from "../../../../protocol/errorCodes.ts";
+import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { LoggedTxn, type TxnOp } from "../../../../protocol/records/txnCodec.ts";
 import { getCounter, getEpoch } from "../../../../protocol/zxidAndHex.ts";
+import type { Settings } from "../settings.ts";
 import { ReferenceTree } from "./referenceTree.ts";
 import { toHex, type ViolationReporter } from "./reporter.ts";
 import { executeWrite, writeOpCodes, type WriteOutcome, type WriteRequest } from "./writeOracle.ts";
@@ -53,34 +56,35 @@ export class History {
    * added when its first ephemeral znodes are deleted.
    */
   readonly closedSessions = new Map<bigint, SessionClose>();
-  /** The committed createSession and closeSession transactions, oldest first. */
-  readonly #sessionTxns: { readonly zxid: bigint; readonly id: bigint; readonly isCreate: boolean }[] = [];
+  /** The committed createSession and closeSession transactions, oldest first. A close has no timeout. */
+  readonly #sessionTxns: { readonly zxid: bigint; readonly id: bigint; readonly timeoutMs: number | null }[] =
+    [];
   readonly #proposals = new Map<bigint, Proposal>();
   /** The leader of each epoch and the last transaction before that epoch. */
   readonly #epochs = new Map<number, { readonly sid: bigint; readonly previousZxid: bigint }>();
   readonly #reporter: ViolationReporter;
   readonly #listener: HistoryListener;
-  readonly #shouldCheckAcls: boolean;
+  readonly #settings: Settings["server"];
 
-  constructor(reporter: ViolationReporter, listener: HistoryListener, shouldCheckAcls: boolean) {
+  constructor(reporter: ViolationReporter, listener: HistoryListener, settings: Settings["server"]) {
     this.#reporter = reporter;
     this.#listener = listener;
-    this.#shouldCheckAcls = shouldCheckAcls;
+    this.#settings = settings;
   }
 
   get epochCount(): number {
     return this.#epochs.size;
   }
 
-  /** Returns the global sessions that exist as of transaction `zxid`. */
-  getSessions(zxid: bigint): Set<bigint> {
-    const ids = new Set<bigint>();
+  /** Returns the timeout of each global session that exists as of transaction `zxid`. */
+  getSessions(zxid: bigint): Map<bigint, number> {
+    const timeouts = new Map<bigint, number>();
     for (const txn of this.#sessionTxns) {
       if (txn.zxid > zxid) break;
-      if (txn.isCreate) ids.add(txn.id);
-      else ids.delete(txn.id);
+      if (txn.timeoutMs === null) timeouts.delete(txn.id);
+      else timeouts.set(txn.id, txn.timeoutMs);
     }
-    return ids;
+    return timeouts;
   }
 
   getProposal(zxid: bigint): Proposal | null {
@@ -176,12 +180,22 @@ export class History {
     const { zxid, request } = proposal;
     const { header, op } = LoggedTxn.decode(proposal.data);
     this.lastZxid = zxid;
+    if (header.zxid !== zxid || header.clientId !== request.sessionId)
+      this.#reporter.reportViolation(`transaction ${toHex(zxid)} has the wrong header`);
     if (!request.isFromClient || !writeOpCodes.has(request.type)) {
       proposal.outcome =
         op.type === OpCode.error ? { ...successOutcome, err: op.record.err } : successOutcome;
       return this.#applyServerTxn(proposal, header.clientId, op);
     }
-    const outcome = executeWrite(this.tree, request, zxid, op, this.#shouldCheckAcls);
+    const { state } = request;
+    const pendingPaths = this.tree.listChangedPaths(state?.appliedZxid ?? zxid, zxid);
+    const outcome = executeWrite({ tree: this.tree, options: this.#settings.prep, state }, request, zxid, op);
+    if (outcome.paths.some((path) => pendingPaths.has(path)))
+      this.#reporter.recordCase(
+        outcome.err === 0 ? "writes to pending znodes" : "rollbacks of pending znodes",
+      );
+    if (outcome.err === ErrorCode.QUOTAEXCEEDED && state?.isMemoryLow === false)
+      this.#reporter.recordCase("writes over a quota");
     proposal.outcome = outcome;
     if (outcome.violation !== null) this.#reporter.reportViolation(`${toHex(zxid)}: ${outcome.violation}`);
     if (outcome.err !== 0) return;
@@ -190,23 +204,26 @@ export class History {
       const znode = this.tree.get(path);
       return znode?.czxid === zxid && znode.kind === "ephemeral";
     };
-    if (!this.liveSessions.has(request.sessionId) && outcome.paths.some(isNewEphemeral))
-      this.#reporter.reportViolation(
-        `transaction ${toHex(zxid)} created an ephemeral znode for an inactive session`,
-      );
+    if (this.liveSessions.has(request.sessionId) || outcome.paths.length === 0) return;
+    // A leader does not know the local sessions of other servers, but they cannot own znodes.
+    if (!this.#settings.localSessionsEnabled || outcome.paths.some(isNewEphemeral))
+      this.#reporter.reportViolation(`transaction ${toHex(zxid)} is a write of an inactive session`);
   }
 
   #applyServerTxn(proposal: Proposal, sessionId: bigint, op: TxnOp): void {
     const { tree } = this;
     const { zxid } = proposal;
-    if (op.type === OpCode.createSession || op.type === OpCode.closeSession)
-      this.#sessionTxns.push({ zxid, id: sessionId, isCreate: op.type === OpCode.createSession });
     if (op.type === OpCode.createSession) {
+      const timeoutMs = new JuteReader(proposal.request.body).readInt();
+      this.#sessionTxns.push({ zxid, id: sessionId, timeoutMs });
       this.liveSessions.add(sessionId);
       this.closedSessions.delete(sessionId);
-    } else if (op.type === OpCode.closeSession)
-      this.#closeSession(sessionId, tree.getEphemerals(sessionId), proposal);
-    else if (op.type === OpCode.deleteContainer) {
+    } else if (op.type === OpCode.closeSession) {
+      const paths = tree.getEphemerals(sessionId);
+      this.#sessionTxns.push({ zxid, id: sessionId, timeoutMs: null });
+      this.#checkClosedPaths(proposal, paths, op.record?.paths2Delete ?? null);
+      this.#closeSession(sessionId, paths, proposal);
+    } else if (op.type === OpCode.deleteContainer) {
       const path = op.record.path ?? "";
       const znode = tree.get(path);
       if (znode === null || znode.numChildren > 0 || (znode.kind !== "container" && znode.kind !== "ttl"))
@@ -221,6 +238,23 @@ export class History {
       this.#closeSession(tree.get(paths[0])?.owner ?? 0n, paths, proposal);
       this.#reporter.recordCase("sessions closed in several transactions");
     }
+  }
+
+  /** A closeSession lists exactly the session's ephemeral znodes, unless the list is disabled or too long. */
+  #checkClosedPaths(
+    { zxid, request }: Proposal,
+    paths: readonly string[],
+    loggedPaths: readonly (string | null)[] | null,
+  ): void {
+    const appliedPaths = this.tree.getEphemerals(request.sessionId, request.state?.appliedZxid ?? null);
+    if (appliedPaths.join() !== paths.join())
+      this.#reporter.recordCase("closes with pending ephemeral znodes");
+    const bytes = paths.reduce((sum, path) => sum + 4 + Buffer.byteLength(path), 0);
+    if (loggedPaths === null || bytes > this.#settings.prep.maxTxnBytes) return;
+    if (loggedPaths.toSorted().join() !== paths.toSorted().join())
+      this.#reporter.reportViolation(
+        `transaction ${toHex(zxid)} lists [${loggedPaths.join()}], but the session owns [${paths.join()}]`,
+      );
   }
 
   #closeSession(sessionId: bigint, paths: readonly string[], proposal: Proposal): void {

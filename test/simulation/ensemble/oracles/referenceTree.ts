@@ -41,8 +41,8 @@ export class ReferenceTree {
   /** All events, in commit order. */
   readonly events: TreeEvent[] = [];
   readonly #versions = new Map<string, ZnodeVersion[]>();
-  /** The path of every recorded znode version, oldest first. Used by `rollback()`. */
-  readonly #changedPaths: string[] = [];
+  /** The path and zxid of every recorded znode version, oldest first. */
+  readonly #changes: { readonly path: string; readonly zxid: bigint }[] = [];
   readonly #ephemerals = new Map<bigint, Set<string>>();
 
   constructor() {
@@ -64,6 +64,19 @@ export class ReferenceTree {
   /** Returns the paths that exist as of transaction `zxid` (default: the latest). */
   listPaths(zxid: bigint | null = null): string[] {
     return [...this.#versions.keys()].filter((path) => this.get(path, zxid) !== null);
+  }
+
+  /** Returns every path that has ever existed. */
+  listKnownPaths(): Iterable<string> {
+    return this.#versions.keys();
+  }
+
+  /** Returns the paths that the transactions after `afterZxid` and up to `untilZxid` have changed. */
+  listChangedPaths(afterZxid: bigint, untilZxid: bigint): Set<string> {
+    const paths = new Set<string>();
+    for (let i = this.#changes.length - 1; i >= 0 && this.#changes[i].zxid > afterZxid; i--)
+      if (this.#changes[i].zxid <= untilZxid) paths.add(this.#changes[i].path);
+    return paths;
   }
 
   /** Returns the paths of the session's ephemeral znodes as of transaction `zxid` (default: the latest). */
@@ -121,11 +134,9 @@ export class ReferenceTree {
    */
   rollback(zxid: bigint): void {
     this.events.length = this.findFirstEventAfter(zxid - 1n);
-    for (let path = this.#changedPaths.at(-1); path !== undefined; path = this.#changedPaths.at(-1)) {
-      const versions = this.#versions.get(path);
-      if (versions?.at(-1)?.zxid !== zxid) return;
-      versions.pop();
-      this.#changedPaths.pop();
+    for (let change = this.#changes.at(-1); change?.zxid === zxid; change = this.#changes.at(-1)) {
+      this.#versions.get(change.path)?.pop();
+      this.#changes.pop();
     }
   }
 
@@ -147,7 +158,7 @@ export class ReferenceTree {
     const versions = this.#versions.get(path) ?? [];
     this.#versions.set(path, versions);
     versions.push({ zxid, znode });
-    this.#changedPaths.push(path);
+    this.#changes.push({ path, zxid });
   }
 
   #emit(zxid: bigint, type: EventType, path: string, znode: Znode): void {

@@ -7,6 +7,7 @@ import type { History, Proposal } from "./history.ts";
 import { isGrantedToWorld, isServerOwned, type ReferenceTree, type Znode } from "./referenceTree.ts";
 import { toHex } from "./reporter.ts";
 import { writeOpCodes } from "./writeOracle.ts";
+import { isSameData } from "./znodeComparison.ts";
 
 /** Union of the fields in all replies that describe a znode. */
 interface ZnodeReply {
@@ -66,10 +67,6 @@ function findStatMismatch(stat: Stat, znode: Znode): string | null {
   return hasSessionOwnerField && stat.ephemeralOwner !== znode.owner
     ? "has an unexpected ephemeralOwner"
     : null;
-}
-
-function isSameData(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  return a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
 }
 
 /** A request that a client has sent. */

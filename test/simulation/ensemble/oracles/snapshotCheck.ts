@@ -1,17 +1,16 @@
 import type { ACL } from "../../../../protocol/records/client.ts";
 import { SnapshotError } from "../../../../src/core/storage/errors.ts";
-import type { SnapshotNode } from "../../../../src/core/storage/snapshotFormat.ts";
 import { readSnapshotStream } from "../../../../src/core/storage/snapshotReader.ts";
 import type { SnapshotSink } from "../../../../src/core/storage/types.ts";
 import { openAclId } from "../../../../src/core/tree/aclTable.ts";
-import { readInt32, readInt64, StatOffset } from "../../../../src/core/tree/znode/statLayout.ts";
 import { openAcl } from "../../../harness/coreClient.ts";
 import { strayZnodePrefix } from "../faults/dataFaults.ts";
 import { maxJuteLength } from "../settings.ts";
 import { createInflater } from "../syncGzip.ts";
 import type { History } from "./history.ts";
-import { isServerOwned, type Znode } from "./referenceTree.ts";
+import { isServerOwned } from "./referenceTree.ts";
 import { toHex } from "./reporter.ts";
+import { findWrongField } from "./znodeComparison.ts";
 
 /**
  * Compares a snapshot file with the sessions and the reference tree as of the committed transaction `zxid`.
@@ -27,8 +26,10 @@ export async function findSnapshotMismatch(
   let missingZnodeCount = history.tree.get("/", zxid)?.numChildren ?? 0;
   const ignore = (): void => undefined;
   const sink: SnapshotSink = {
-    addSession(id) {
-      if (!missingSessions.delete(id)) throw new SnapshotError(`session ${toHex(id)} should not exist`);
+    addSession(id, timeoutMs) {
+      if (missingSessions.get(id) !== timeoutMs)
+        throw new SnapshotError(`session ${toHex(id)} with timeout ${timeoutMs} should not exist`);
+      missingSessions.delete(id);
     },
     addAcl: (id, acl) => void aclById.set(Number(id), acl),
     addNode(node) {
@@ -54,43 +55,4 @@ export async function findSnapshotMismatch(
   }
   if (missingSessions.size > 0) return `${missingSessions.size} sessions are missing`;
   return missingZnodeCount === 0 ? null : `${missingZnodeCount} znodes are missing`;
-}
-
-function findWrongField(
-  { bytes, statOffset, data }: SnapshotNode,
-  acl: readonly ACL[] | null,
-  expected: Znode,
-): string | null {
-  if (readInt64(bytes, statOffset + StatOffset.czxid) !== expected.czxid) return "czxid";
-  if (readInt64(bytes, statOffset + StatOffset.mzxid) !== expected.mzxid) return "mzxid";
-  if (readInt64(bytes, statOffset + StatOffset.pzxid) !== expected.pzxid) return "pzxid";
-  if (readInt32(bytes, statOffset + StatOffset.version) !== expected.version) return "version";
-  if (readInt32(bytes, statOffset + StatOffset.cversion) !== expected.createdChildren) return "cversion";
-  if (readInt32(bytes, statOffset + StatOffset.aversion) !== expected.aversion) return "aversion";
-  if (
-    expected.kind === "ephemeral" &&
-    readInt64(bytes, statOffset + StatOffset.ephemeralOwner) !== expected.owner
-  )
-    return "ephemeralOwner";
-  if (!isSameData(data, expected.data)) return "data";
-  return acl !== null && isRequestedAcl(acl, expected.acl) ? null : "ACL";
-}
-
-function isSameData(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  if (a === null || b === null) return a === b;
-  // Most values have a few bytes, for which a loop is faster than `Buffer.compare`.
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return a.length === b.length;
-}
-
-function isRequestedAcl(acl: readonly ACL[], requestedAcl: readonly ACL[]): boolean {
-  // The server replaces an "auth" entry with the client's identities, which the reference tree does not know.
-  if (requestedAcl.some(({ id }) => id.scheme === "auth")) return true;
-  return (
-    acl.length === requestedAcl.length &&
-    requestedAcl.every(
-      ({ perms, id }, i) =>
-        perms === acl[i].perms && id.scheme === acl[i].id.scheme && id.id === acl[i].id.id,
-    )
-  );
 }

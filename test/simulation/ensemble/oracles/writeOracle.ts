@@ -1,28 +1,25 @@
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
-import { CreateMode, Perms } from "../../../../protocol/flags.ts";
+import { CreateMode } from "../../../../protocol/flags.ts";
+import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { getRequestCodec } from "../../../../protocol/records/bodiesByOpcode.ts";
-import type { ACL } from "../../../../protocol/records/client.ts";
 import type { TxnOp } from "../../../../protocol/records/txnCodec.ts";
+import {
+  createOpCodes,
+  getExpectedErrors,
+  resolveAcl,
+  type PrepState,
+  type WriteContext,
+  type WriteOp,
+} from "./expectedErrors.ts";
 import {
   createZnode,
   getParentPath,
-  isGrantedToWorld,
+  isServerOwned,
   type ReferenceTree,
   type Znode,
 } from "./referenceTree.ts";
-
-/** Union of the fields in all write requests. */
-interface WriteOp {
-  readonly type: number;
-  readonly record: {
-    readonly path: string | null;
-    readonly data?: Uint8Array | null;
-    readonly acl?: readonly ACL[] | null;
-    readonly flags?: number;
-    readonly version?: number;
-  };
-}
+import { isRequestedAcl, isSameData } from "./znodeComparison.ts";
 
 /** A request as the leader received it. */
 export interface WriteRequest {
@@ -31,6 +28,8 @@ export interface WriteRequest {
   /** False for requests that the server generates, such as closing an expired session. */
   readonly isFromClient: boolean;
   readonly body: Uint8Array;
+  /** Missing in the previous release. */
+  readonly state?: PrepState;
 }
 
 export interface WriteOutcome {
@@ -41,13 +40,6 @@ export interface WriteOutcome {
   /** Describes how the leader's decision contradicts the reference tree, or null if they agree. */
   readonly violation: string | null;
 }
-
-const createOpCodes: ReadonlySet<number> = new Set([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-]);
 
 /** Request types that modify znodes. */
 export const writeOpCodes: ReadonlySet<number> = new Set([
@@ -67,48 +59,94 @@ export const treeStateErrorCodes: ReadonlySet<number> = new Set([
   ErrorCode.NOCHILDRENFOREPHEMERALS,
 ]);
 
+/** Errors that depend on the session, which other oracles check. */
+const sessionErrorCodes: ReadonlySet<number> = new Set([
+  ErrorCode.SESSIONEXPIRED,
+  ErrorCode.SESSIONMOVED,
+  ErrorCode.UNKNOWNSESSION,
+  ErrorCode.EPHEMERALONLOCALSESSION,
+]);
+
 /**
- * Executes a committed request on the reference tree. Only the result code is taken from the transaction; the
- * changes are derived from the request. Returns a violation if the write succeeded despite a failed
- * precondition, or if its error is inconsistent with the tree.
+ * Executes a committed request on the reference tree. The changes are derived from the request. Returns a
+ * violation if the transaction or its error differs from what a sequential server would produce.
  */
 export function executeWrite(
-  tree: ReferenceTree,
+  context: WriteContext,
   request: WriteRequest,
   zxid: bigint,
   txn: TxnOp,
-  shouldCheckAcls: boolean,
 ): WriteOutcome {
+  const { tree } = context;
   const txnOps = txn.type === OpCode.multi ? txn.record : [txn];
   const errors = txnOps.map((op) => (op.type === OpCode.error ? op.record.err : 0));
-  const failedIndex = errors.findIndex((err) => err !== 0);
-  const err = errors[failedIndex] ?? 0;
+  const err = errors.find((error) => error !== 0) ?? 0;
   const paths: string[] = [];
-  if (err !== 0 && !treeStateErrorCodes.has(err) && err !== ErrorCode.NOAUTH)
-    return { err, paths, violation: null };
+  if (sessionErrorCodes.has(err)) return { err, paths, violation: null };
+  const ops = decodeOps(request);
+  if (err === ErrorCode.MARSHALLINGERROR) {
+    const isExpected = ops === null || ops.some(isMalformed);
+    return { err, paths, violation: isExpected ? null : "a valid request was rejected as malformed" };
+  }
+  if (ops?.length !== txnOps.length)
+    return { err, paths, violation: "the transaction does not have the operations of its request" };
   let violation: string | null = null;
-  for (const [index, op] of decodeOps(request).entries()) {
+  for (const [index, op] of ops.entries()) {
     const path = resolvePath(tree, op);
-    const possibleErrors = getPossibleErrors(tree, op, path, shouldCheckAcls);
-    if (index === failedIndex) {
-      const isErrorExpected =
-        possibleErrors.includes(err) || (err === ErrorCode.NOAUTH && !isAllowedForWorld(tree, op, path));
-      if (!isErrorExpected)
-        violation ??= `operation type ${op.type} on ${path} failed with unexpected error ${err}`;
+    const expectedErrors = getExpectedErrors(context, op, path);
+    if (!expectedErrors.includes(errors[index]))
+      violation ??=
+        `operation type ${op.type} on ${path} had result ${errors[index]} instead of ` +
+        expectedErrors.join(" or ");
+    if (errors[index] !== 0) {
       tree.rollback(zxid);
       break;
     }
-    if (possibleErrors.length > 0)
-      violation ??= `operation type ${op.type} on ${path} should have failed with error ${possibleErrors[0]}`;
-    applyOp(tree, op, path, request.sessionId, zxid);
+    applyOp(context, op, path, request.sessionId, zxid);
+    const field = findWrongTxnField(tree, op, path, txnOps[index]);
+    if (field !== null) violation ??= `the transaction for type ${op.type} on ${path} has the wrong ${field}`;
     paths.push(path);
   }
   return { err, paths, violation };
 }
 
-function decodeOps({ type, body }: WriteRequest): readonly WriteOp[] {
-  const record = getRequestCodec(type)?.decode(body);
-  return type === OpCode.multi ? (record as WriteOp[]) : [{ type, record } as WriteOp];
+/** Returns null if the request cannot be decoded. */
+function decodeOps({ type, body }: WriteRequest): readonly WriteOp[] | null {
+  try {
+    const record = getRequestCodec(type)?.decode(body);
+    return type === OpCode.multi ? (record as WriteOp[]) : [{ type, record } as WriteOp];
+  } catch (error) {
+    if (error instanceof JuteError) return null;
+    throw error;
+  }
+}
+
+/** Returns whether the operation can make its whole request fail with MARSHALLINGERROR. */
+function isMalformed({ type, record: { path, acl, flags = 0 } }: WriteOp): boolean {
+  const isRead = type === OpCode.getData || type === OpCode.getChildren;
+  return isRead || path === null || acl === null || flags > CreateMode.PERSISTENT_SEQUENTIAL_WITH_TTL;
+}
+
+/** Compares the transaction of a successful operation with the reference tree after that operation. */
+function findWrongTxnField(tree: ReferenceTree, op: WriteOp, path: string, txn: TxnOp): string | null {
+  const record = txn.record as WriteOp["record"] & { ephemeral?: boolean; parentCVersion?: number };
+  const getKind = (type: number): number => (type === OpCode.create2 ? OpCode.create : type);
+  if (getKind(txn.type) !== getKind(op.type)) return "type";
+  if (record.path !== path) return "path";
+  const znode = tree.get(path);
+  if (znode === null || isServerOwned(path)) return null;
+  if (record.data !== undefined && !isSameData(record.data, znode.data)) return "data";
+  if (record.acl !== undefined && !isRequestedAcl(record.acl ?? [], znode.acl)) return "ACL";
+  if (record.ttl !== op.record.ttl) return "TTL";
+  if ((record.ephemeral ?? false) !== (createOpCodes.has(op.type) && znode.kind === "ephemeral"))
+    return "ephemeral flag";
+  // A check logs the next version, as in ZooKeeper.
+  const version =
+    op.type === OpCode.setACL ? znode.aversion : znode.version + Number(op.type === OpCode.check);
+  if (record.version !== undefined && record.version !== version) return "version";
+  const parentPath = getParentPath(path);
+  if (record.parentCVersion === undefined || isServerOwned(parentPath)) return null;
+  return record.parentCVersion === tree.get(parentPath)?.createdChildren ? null : "parentCVersion";
 }
 
 function resolvePath(tree: ReferenceTree, { type, record: { path, flags } }: WriteOp): string {
@@ -120,63 +158,22 @@ function resolvePath(tree: ReferenceTree, { type, record: { path, flags } }: Wri
   return path + String(tree.get(getParentPath(path))?.createdChildren ?? 0).padStart(10, "0");
 }
 
-/** Returns all errors that the operation could fail with on this tree, in no particular order. */
-function getPossibleErrors(
-  tree: ReferenceTree,
-  op: WriteOp,
-  path: string,
-  shouldCheckAcls: boolean,
-): number[] {
-  const { type, record } = op;
-  const znode = tree.get(path);
-  const aclZnode = getAclZnode(tree, op, path);
-  const possibleErrors: number[] = [];
-  const hasOnlyWorldAcl = aclZnode?.acl.every(({ id }) => id.scheme === "world") === true;
-  if (shouldCheckAcls && hasOnlyWorldAcl && !isAllowedForWorld(tree, op, path))
-    possibleErrors.push(ErrorCode.NOAUTH);
-  if (createOpCodes.has(type)) {
-    if (aclZnode === null) possibleErrors.push(ErrorCode.NONODE);
-    if (aclZnode?.kind === "ephemeral") possibleErrors.push(ErrorCode.NOCHILDRENFOREPHEMERALS);
-    if (znode !== null) possibleErrors.push(ErrorCode.NODEEXISTS);
-    return possibleErrors;
-  }
-  if (znode === null) return [...possibleErrors, ErrorCode.NONODE];
-  const version = type === OpCode.setACL ? znode.aversion : znode.version;
-  if (record.version !== -1 && record.version !== version) possibleErrors.push(ErrorCode.BADVERSION);
-  if (type === OpCode.delete && znode.numChildren > 0) possibleErrors.push(ErrorCode.NOTEMPTY);
-  return possibleErrors;
-}
-
-/** Returns the znode whose ACL governs the operation. */
-function getAclZnode(tree: ReferenceTree, { type }: WriteOp, path: string): Znode | null {
-  return tree.get(createOpCodes.has(type) || type === OpCode.delete ? getParentPath(path) : path);
-}
-
-function isAllowedForWorld(tree: ReferenceTree, op: WriteOp, path: string): boolean {
-  const permsByType: Readonly<Record<number, number>> = {
-    [OpCode.delete]: Perms.DELETE,
-    [OpCode.setData]: Perms.WRITE,
-    [OpCode.setACL]: Perms.ADMIN,
-    [OpCode.check]: Perms.READ,
-  };
-  const aclZnode = getAclZnode(tree, op, path);
-  return aclZnode === null || isGrantedToWorld(aclZnode, permsByType[op.type] ?? Perms.CREATE);
-}
-
 function applyOp(
-  tree: ReferenceTree,
+  context: WriteContext,
   { type, record }: WriteOp,
   path: string,
   sessionId: bigint,
   zxid: bigint,
 ): void {
-  const { data = null, acl = null, flags = 0 } = record;
+  const { tree } = context;
+  const { data = null, flags = 0 } = record;
+  const acl = resolveAcl(context, record.acl ?? []);
   if (type === OpCode.delete) tree.delete(path, zxid);
   else if (type === OpCode.setData) tree.setData(path, zxid, data);
-  else if (type === OpCode.setACL) tree.setAcl(path, zxid, acl ?? []);
+  else if (type === OpCode.setACL) tree.setAcl(path, zxid, acl);
   else if (createOpCodes.has(type)) {
     const kind = getZnodeKind(flags);
-    tree.create(path, zxid, createZnode(kind, data, acl ?? [], kind === "ephemeral" ? sessionId : 0n, zxid));
+    tree.create(path, zxid, createZnode(kind, data, acl, kind === "ephemeral" ? sessionId : 0n, zxid));
   }
 }
 

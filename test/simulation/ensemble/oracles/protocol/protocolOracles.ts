@@ -1,0 +1,173 @@
+import { Notification, PeerState } from "../../../../../protocol/records/election.ts";
+import type { DiskStorage } from "../../../../../src/core/storage/diskStorage.ts";
+import type { QuorumPeer } from "../../../../../src/core/zab/peer/quorumPeer.ts";
+import type { Cluster } from "../../cluster.ts";
+import type { SimulatedSocket } from "../../simulatedNetwork.ts";
+import type { SimulatedProcess } from "../../simulatedProcess.ts";
+import type { FaultModel } from "../faultModel.ts";
+import type { History } from "../history.ts";
+import { toHex } from "../reporter.ts";
+import type { WriteRequest } from "../writeOracle.ts";
+import { ConnectionOracle } from "./connectionOracle.ts";
+import { DurabilityOracle } from "./durabilityOracle.ts";
+import { ElectionOracle } from "./electionOracle.ts";
+import { LeaderOracle } from "./leaderOracle.ts";
+import { Member } from "./member.ts";
+import { tapPackets } from "./packetTap.ts";
+import { SessionOracle } from "./sessionOracle.ts";
+import { TreeOracle } from "./treeOracle.ts";
+
+/** The oracles of one process. */
+interface MemberOracles {
+  readonly member: Member;
+  readonly election: ElectionOracle;
+  readonly durability: DurabilityOracle;
+  readonly tree: TreeOracle;
+  /** Null unless the member won its last election. */
+  leader: LeaderOracle | null;
+  /** The connection to the leader or observer master in the member's latest role. */
+  connection: ConnectionOracle | null;
+}
+
+/**
+ * Connects the oracles in this directory to every process and connection. It wraps only methods that the
+ * previous release has too, so both releases are checked.
+ */
+export class ProtocolOracles {
+  readonly sessions: SessionOracle;
+  readonly #cluster: Cluster;
+  readonly #history: History;
+  readonly #faultModel: FaultModel;
+  readonly #oraclesBySid = new Map<bigint, MemberOracles>();
+  readonly #connectionBySocket = new WeakMap<SimulatedSocket, ConnectionOracle>();
+
+  constructor(cluster: Cluster, history: History, faultModel: FaultModel) {
+    this.#cluster = cluster;
+    this.#history = history;
+    this.#faultModel = faultModel;
+    this.sessions = new SessionOracle(cluster, history);
+    cluster.onProcessCreated = (process) => this.#instrument(process);
+    cluster.network.onStream = (learnerSocket, masterSocket) => this.#onStream(learnerSocket, masterSocket);
+  }
+
+  /** Call before the server reads its data. The previous release does not report its storage in time. */
+  instrumentStorage(sid: bigint, storage: DiskStorage): void {
+    this.#oraclesBySid.get(sid)?.durability.instrumentStorage(storage);
+  }
+
+  #instrument(process: SimulatedProcess): void {
+    const member = new Member(process, this.#cluster, this.#history, this.#faultModel);
+    const oracles: MemberOracles = {
+      member,
+      election: new ElectionOracle(member),
+      durability: new DurabilityOracle(member, (epoch) => checkCurrentEpoch(oracles, epoch)),
+      tree: new TreeOracle(member),
+      leader: null,
+      connection: null,
+    };
+    this.#oraclesBySid.set(process.sid, oracles);
+    let hasStarted = false;
+    const handleInput = process.handleInput.bind(process);
+    process.handleInput = (callback) => {
+      if (!hasStarted && process.peer !== null) {
+        hasStarted = true;
+        this.#instrumentPeer(oracles, process.peer);
+        oracles.tree.onRecovered();
+      }
+      handleInput(callback);
+      oracles.tree.onStep();
+    };
+    const notify = process.notify.bind(process);
+    process.notify = (sid, notification) => {
+      oracles.election.onSent(sid, notification);
+      notify(sid, notification);
+    };
+    const receiveNotification = process.receiveNotification.bind(process);
+    process.receiveNotification = (sid, bytes) => {
+      if (hasStarted) oracles.election.onReceived(sid, Notification.decode(bytes));
+      receiveNotification(sid, bytes);
+    };
+    const handleFrame = process.handleFrame.bind(process);
+    process.handleFrame = (connection, frame) => {
+      if (connection.phase !== "new") return handleFrame(connection, frame);
+      this.sessions.onConnectRequest(member, connection, frame, () => handleFrame(connection, frame));
+    };
+  }
+
+  #instrumentPeer(oracles: MemberOracles, peer: QuorumPeer): void {
+    const onElected = peer.onElected.bind(peer);
+    peer.onElected = (state, vote) => {
+      oracles.election.onElected(vote);
+      oracles.connection = null;
+      onElected(state, vote);
+      oracles.leader = state === PeerState.LEADING ? new LeaderOracle(oracles.member) : null;
+    };
+    const onLogged = peer.onLogged.bind(peer);
+    peer.onLogged = (zxid) => {
+      oracles.durability.onLogged(zxid);
+      onLogged(zxid);
+    };
+    const handleLearnerPacket = peer.handleLearnerPacket.bind(peer);
+    peer.handleLearnerPacket = (handler, packet) => {
+      const { socket } = handler.transport as { readonly socket: SimulatedSocket };
+      const connection = this.#connectionBySocket.get(socket);
+      if (connection !== undefined && socket.peer !== null)
+        oracles.leader?.onReceived(socket.peer.owner.sid, packet, connection.promise);
+      this.sessions.onLearnerPacket(oracles.member, handler, packet, () =>
+        handleLearnerPacket(handler, packet),
+      );
+    };
+  }
+
+  #onStream(learnerSocket: SimulatedSocket, masterSocket: SimulatedSocket): void {
+    const learner = this.#oraclesBySid.get(learnerSocket.owner.sid);
+    const master = this.#oraclesBySid.get(masterSocket.owner.sid);
+    // An unknown server violates the protocol on purpose.
+    if (learner === undefined || master === undefined) return;
+    const connection = new ConnectionOracle({
+      learner: learner.member,
+      hasAbstained: learner.election.hasAbstained,
+      master: master.member,
+      leader: master.leader,
+    });
+    this.#connectionBySocket.set(masterSocket, connection);
+    tapPackets(learnerSocket, (type, zxid, data) => {
+      learner.connection = connection;
+      connection.onLearnerPacket(type, zxid, data);
+    });
+    tapPackets(masterSocket, (type, zxid, data) => connection.onMasterPacket(type, zxid, data));
+  }
+
+  /** Call before the history learns of the role. `epoch` is null for a learner. */
+  onServing(sid: bigint, epoch: number | null, lastZxid: bigint): void {
+    const oracles = this.#oraclesBySid.get(sid);
+    if (oracles === undefined) return;
+    if (epoch !== null) oracles.leader?.onEstablished(epoch);
+    else if (oracles.connection?.isUpToDate !== true) oracles.member.report("served clients before UPTODATE");
+    else this.onCommit(sid, lastZxid);
+  }
+
+  onProposed(sid: bigint, data: Uint8Array, request: WriteRequest): void {
+    const oracles = this.#oraclesBySid.get(sid);
+    if (oracles !== undefined) this.sessions.onProposed(oracles.member, data, request);
+  }
+
+  /** Call when a serving member applies a transaction, before the history learns of it. */
+  onCommit(sid: bigint, zxid: bigint): void {
+    const oracles = this.#oraclesBySid.get(sid);
+    if (oracles === undefined) return;
+    if (oracles.leader !== null) oracles.leader.onCommit(zxid);
+    else if (!this.#history.isCommitted(zxid))
+      oracles.member.reportDataLoss(`applied ${toHex(zxid)} before the leader had committed it`);
+  }
+}
+
+/** A member votes with its currentEpoch, so the history of that epoch's leader must be durable first. */
+function checkCurrentEpoch({ member, connection }: MemberOracles, epoch: number): void {
+  if (connection?.epoch !== epoch) return;
+  const zxid = member.durable.readLastZxid();
+  if (!connection.isLeaderHistory(zxid))
+    member.reportDataLoss(
+      `stored currentEpoch ${epoch}, although its durable history ends at ${toHex(zxid)}`,
+    );
+}

@@ -1,0 +1,163 @@
+import { JuteError } from "../../../../../protocol/jute/juteError.ts";
+import { JuteReader } from "../../../../../protocol/jute/reader.ts";
+import { OpCode } from "../../../../../protocol/opcodes.ts";
+import { ConnectRequest, ConnectResponse } from "../../../../../protocol/records/client.ts";
+import { PacketType, type QuorumPacket } from "../../../../../protocol/records/quorum.ts";
+import { LoggedTxn } from "../../../../../protocol/records/txnCodec.ts";
+import type { ClientConnection } from "../../../../../src/core/requests/clients/clientConnection.ts";
+import type { Cluster } from "../../cluster.ts";
+import type { History } from "../history.ts";
+import { toHex } from "../reporter.ts";
+import { writeOpCodes, type WriteRequest } from "../writeOracle.ts";
+import type { Member } from "./member.ts";
+
+/** The size of a ConnectResponse frame without the readOnly byte. A read-only rejection is shorter. */
+const minConnectResponseBytes = 40;
+/** The time that a commit can take without faults. */
+const maxCommitMs = 500;
+
+/** Checks the handshakes of all members, the owner of each session, and how late sessions expire. */
+export class SessionOracle {
+  readonly #cluster: Cluster;
+  readonly #history: History;
+  readonly #handshakes = new WeakMap<object, { readonly member: Member; readonly request: ConnectRequest }>();
+  readonly #passwordById = new Map<bigint, string>();
+  readonly #timeoutMsById = new Map<bigint, number>();
+  /** For each leader's server, the learner connection or the member on which a session last resumed. */
+  readonly #ownersByLeader = new WeakMap<object, Map<bigint, object>>();
+  /** The learner connection whose REQUEST a leader is handling. */
+  #forwarder: { readonly handler: object; readonly sessionId: bigint } | null = null;
+
+  constructor(cluster: Cluster, history: History) {
+    this.#cluster = cluster;
+    this.#history = history;
+  }
+
+  /** Observes a connection's first frame, which `deliver` passes to the server. */
+  onConnectRequest(
+    member: Member,
+    connection: ClientConnection,
+    frame: Uint8Array,
+    deliver: () => void,
+  ): void {
+    const request = decodeConnectRequest(frame);
+    if (request === null) return deliver();
+    const { sessionId, lastZxidSeen } = request;
+    if (lastZxidSeen > (member.process.core?.lastProcessedZxid ?? lastZxidSeen))
+      member.recordCase("clients ahead of their server");
+    this.#handshakes.set(connection, { member, request });
+    deliver();
+    if (sessionId !== 0n && connection.sessionId === sessionId) this.#setOwner(member, sessionId, member);
+  }
+
+  /** Observes a learner's packet, which `deliver` passes to the leader. */
+  onLearnerPacket(member: Member, handler: object, { type, data }: QuorumPacket, deliver: () => void): void {
+    const hasSessionId = type === PacketType.REQUEST || type === PacketType.REVALIDATE;
+    if (!hasSessionId || data === null || data.length < 12) return deliver();
+    const sessionId = new JuteReader(data).readLong();
+    if (type === PacketType.REVALIDATE) this.#setOwner(member, sessionId, handler);
+    else this.#forwarder = { handler, sessionId };
+    deliver();
+    this.#forwarder = null;
+  }
+
+  #setOwner({ process: { core } }: Member, sessionId: bigint, owner: object): void {
+    if (core?.role.kind !== "leader") return;
+    const owners = this.#ownersByLeader.get(core) ?? new Map<bigint, object>();
+    this.#ownersByLeader.set(core, owners);
+    // A local session cannot move, and the leader may or may not have seen its upgrade.
+    if (this.#history.liveSessions.has(sessionId)) owners.set(sessionId, owner);
+    else owners.delete(sessionId);
+  }
+
+  onProposed(member: Member, data: Uint8Array, request: WriteRequest): void {
+    if (writeOpCodes.has(request.type)) this.#checkOwner(member, data, request.sessionId);
+    else if (request.type === OpCode.closeSession && !request.isFromClient)
+      this.#checkExpiryTimeout(member, request.sessionId);
+  }
+
+  /** `SessionActivity` compares the idle time with the leader's timeout, so that timeout must be right. */
+  #checkExpiryTimeout(member: Member, sessionId: bigint): void {
+    const { core } = member.process;
+    const timeoutMs = core?.sessions.get(sessionId)?.timeoutMs ?? Infinity;
+    const loggedTimeoutMs = core?.timeouts.get(sessionId) ?? 0;
+    if (timeoutMs < Math.min(this.#timeoutMsById.get(sessionId) ?? 0, loggedTimeoutMs))
+      member.report(`expired session ${toHex(sessionId)} with the shortened timeout ${timeoutMs}`);
+  }
+
+  /** Checks that the leader accepts a write only from the server on which the session last resumed. */
+  #checkOwner(member: Member, data: Uint8Array, sessionId: bigint): void {
+    const { core } = member.process;
+    const owner = core === null ? undefined : this.#ownersByLeader.get(core)?.get(sessionId);
+    const source = this.#forwarder?.sessionId === sessionId ? this.#forwarder.handler : member;
+    if (owner === undefined || owner === source) return;
+    member.recordCase("writes of moved sessions");
+    const { op } = LoggedTxn.decode(data);
+    const ops = op.type === OpCode.multi ? op.record : [op];
+    if (ops.length > 0 && ops.every((subOp) => subOp.type !== OpCode.error))
+      member.report(`accepted a write of session ${toHex(sessionId)} from a server that it has left`);
+  }
+
+  /** Observes the bytes that a server sends to a client. */
+  onOutput(connection: ClientConnection, bytes: Uint8Array): void {
+    const handshake = this.#handshakes.get(connection);
+    if (handshake === undefined) return;
+    this.#handshakes.delete(connection);
+    const reader = new JuteReader(bytes);
+    if (reader.readInt() + 4 < minConnectResponseBytes) return;
+    const response = ConnectResponse.read(reader);
+    const { member, request } = handshake;
+    const problem = response.timeOut > 0 ? this.#findHandshakeProblem(member, request, response) : null;
+    if (problem !== null) member.report(`accepted session ${toHex(response.sessionId)} ${problem}`);
+  }
+
+  #findHandshakeProblem(member: Member, request: ConnectRequest, response: ConnectResponse): string | null {
+    const { minSessionTimeoutMs, maxSessionTimeoutMs, localSessionsEnabled } = this.#cluster.settings.server;
+    const { sessionId, timeOut } = response;
+    const { core } = member.process;
+    if (timeOut !== Math.min(Math.max(request.timeOut, minSessionTimeoutMs), maxSessionTimeoutMs))
+      return `with timeout ${timeOut}, although the client requested ${request.timeOut}`;
+    if (core !== null && request.lastZxidSeen > core.lastProcessedZxid)
+      return `at ${toHex(core.lastProcessedZxid)}, although the client has seen ${toHex(request.lastZxidSeen)}`;
+    const password = this.#passwordById.get(sessionId);
+    if (request.sessionId !== 0n) {
+      if (request.sessionId !== sessionId) return `instead of ${toHex(request.sessionId)}`;
+      return formatPassword(request.passwd) === password ? null : "with a wrong password";
+    }
+    if (password !== undefined) return "as new, although its ID was issued before";
+    this.#passwordById.set(sessionId, formatPassword(response.passwd));
+    this.#timeoutMsById.set(sessionId, timeOut);
+    const { liveSessions, closedSessions } = this.#history;
+    const isCommitted = liveSessions.has(sessionId) || closedSessions.has(sessionId);
+    return isCommitted || localSessionsEnabled ? null : "before its creation was committed";
+  }
+
+  /** Checks that a session expires on time. Call when its client exits and no fault can occur anymore. */
+  expectExpiry(sessionId: bigint, timeoutMs: number): void {
+    const { time, settings, reporter } = this.#cluster;
+    if (!this.#history.liveSessions.has(sessionId)) return;
+    // The last touch takes up to a tick to reach the leader, and the expiry is rounded up to the next tick.
+    const limitMs = (timeoutMs + 2 * settings.server.tickTimeMs) * 1.02 + maxCommitMs;
+    time.schedule(limitMs, () => {
+      reporter.recordCase("expiry deadlines checked");
+      if (this.#history.liveSessions.has(sessionId))
+        reporter.reportViolation(
+          `session ${toHex(sessionId)} with timeout ${timeoutMs} is alive ${Math.round(limitMs)} ms after its ` +
+            "client exited",
+        );
+    });
+  }
+}
+
+function decodeConnectRequest(frame: Uint8Array): ConnectRequest | null {
+  try {
+    return ConnectRequest.read(new JuteReader(frame));
+  } catch (error) {
+    if (error instanceof JuteError) return null;
+    throw error;
+  }
+}
+
+function formatPassword(password: Uint8Array | null): string {
+  return Buffer.from(password ?? []).toString("hex");
+}
