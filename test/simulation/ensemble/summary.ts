@@ -21,6 +21,22 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "ensembles grown by a rolling restart": 0.03,
   "requests resubmitted after an election": 0.05,
   repairs: 0.06,
+  abstentions: 0.08,
+  "votes by members that may lack writes": 0.02,
+  "epochs advanced by a learner": 0.02,
+  "epochs acknowledged again": 0.2,
+  "uncounted ACKEPOCHs before a quorum": 0.02,
+  "voters ahead of a new leader": 0.04,
+  "commits that need two quorums": 0.05,
+  "recoveries of unsynced transactions": 0.06,
+  "rollbacks of pending znodes": 0.3,
+  "closes with pending ephemeral znodes": 0.3,
+  "writes over a quota": 0.02,
+  "writes of moved sessions": 0.08,
+  "clients ahead of their server": 0.1,
+  "wrong passwords": 0.04,
+  "expiry deadlines checked": 0.3,
+  "confirmations requested from a deposed leader": 0.02,
 };
 
 /** Aggregates the results of several runs and measures their total CPU time. */

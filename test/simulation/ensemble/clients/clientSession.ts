@@ -135,6 +135,10 @@ export class ClientSession {
     return this.#pendingRequests.filter(({ onReply }) => onReply !== null).length;
   }
 
+  get password(): Uint8Array {
+    return this.#password;
+  }
+
   get isClosing(): boolean {
     return this.#isClosing;
   }

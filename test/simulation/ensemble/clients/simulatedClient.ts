@@ -9,6 +9,7 @@ import type { SeededRandom } from "../../random.ts";
 import { isServerOwned } from "../oracles/referenceTree.ts";
 import { treeStateErrorCodes } from "../oracles/writeOracle.ts";
 import type { Operation } from "../swarm.ts";
+import { generateConflictingWrites } from "../workloads/conflictingWrites.ts";
 import { encodeNumber, type Workload } from "../workloads/workload.ts";
 import { WorkloadRunner, type RequestSender } from "../workloads/workloadRunner.ts";
 import { ClientSession, type ClientDeps, type SessionListener } from "./clientSession.ts";
@@ -115,6 +116,16 @@ export class SimulatedClient implements RequestSender, SessionListener {
     this.#pipeline(count, this.#operations[operation]);
   }
 
+  /** Pipelines writes that conflict with pending writes, and may then close the session. */
+  sendConflictingWrites(closeRate: number): void {
+    const { random } = this;
+    this.#pipeline(1, () => {
+      for (const request of generateConflictingWrites(random, this.#deps.history.tree, 3 + random.nextInt(6)))
+        this.send(request, () => undefined);
+      if (random.chance(closeRate)) this.#closeSession();
+    });
+  }
+
   /** Pipelines the next requests of most workloads, unless the client cannot write now. */
   advanceWorkloads(): void {
     this.#pipeline(2 * this.#options.workloads.length, () => this.#workloadRunner.sendNext());
@@ -176,6 +187,7 @@ export class SimulatedClient implements RequestSender, SessionListener {
     if (random.chance(this.#sessionCloseRate)) return this.#closeSession();
     if (random.chance(0.002)) return this.idle(random.nextInt(session.timeoutMs * 2));
     if (settings.bounds.burstMax > 0 && random.chance(0.003)) return this.#sendBurst();
+    if (random.chance(0.015)) return this.sendConflictingWrites(this.#sessionCloseRate * 10);
     const count = random.chance(0.2) ? 1 + random.nextInt(maxPipelinedRequests) : 1;
     for (let i = 0; i < count && session.state === "connected"; i++) this.#sendRandomRequest();
     if (this.#remainingFlaps > 0 || random.chance(this.#abruptReconnectRate)) this.#scheduleAbruptReconnect();

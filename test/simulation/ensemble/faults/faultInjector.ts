@@ -3,12 +3,14 @@ import type { SimulatedClient } from "../clients/simulatedClient.ts";
 import type { Cluster } from "../cluster.ts";
 import type { TransientState } from "../processInterfaces.ts";
 import type { DataFaultInjector } from "./dataFaults.ts";
+import { crashInEmptyEpoch, interruptDiscovery, returnDuringDiscovery } from "./discoveryFaults.ts";
 import { injectReadErrors } from "./diskFaults.ts";
 import type { ReconfigInjector } from "./membershipChanges.ts";
 import {
   createBadLeaderPacket,
   sendInvalidClientFrames,
   sendInvalidLearnerPackets,
+  sendWrongPassword,
 } from "./protocolFaults.ts";
 import {
   abandonConnections,
@@ -18,6 +20,7 @@ import {
   floodIsolatedLeader,
   injectFaultIntoBareMajority,
   interruptWrites,
+  overlapWrites,
   restartUnnoticed,
   strandClients,
 } from "./scenarios.ts";
@@ -131,6 +134,11 @@ export class FaultInjector {
         interruptWrites: () => interruptWrites(cluster, clients),
         abandonConnections: () => abandonConnections(cluster, clients),
         wipeUnnoticed: () => restartUnnoticed(cluster, (sid) => dataFaults.wipe(sid)),
+      },
+      discovery: {
+        crashInEmptyEpoch: () => crashInEmptyEpoch(cluster, clients),
+        interruptDiscovery: () => interruptDiscovery(cluster),
+        returnDuringDiscovery: () => returnDuringDiscovery(cluster, clients, (sid) => dataFaults.wipe(sid)),
       },
       releases: {
         changeRelease: () => cluster.releases.switchOne(),
@@ -383,7 +391,13 @@ export class FaultInjector {
         for (const client of this.#clients) client.flap(3 + random.nextInt(10));
         if (random.chance(0.5)) this.inject("slowLinks");
       },
-      badClient: () => sendInvalidClientFrames(this.#cluster),
+      badClient: () => {
+        sendInvalidClientFrames(this.#cluster);
+        this.inject("wrongPassword");
+      },
+      wrongPassword: () =>
+        sendWrongPassword(this.#cluster, this.#clients[random.nextInt(this.#clients.length)].session),
+      overlapWrites: () => overlapWrites(this.#cluster, this.#clients),
       moveClients: () =>
         this.#clients.forEach(({ session }) =>
           session.reconnect(random.nextInt(random.chance(0.5) ? 20 : 500)),

@@ -7,6 +7,7 @@ import { encodeUtf8 } from "../../../../src/core/auth/utf8AndLatin1.ts";
 import type { ClientConnection } from "../../../../src/core/requests/clients/clientConnection.ts";
 import { encodeConnectRequest, encodeRequest } from "../../../harness/coreFrames.ts";
 import type { SeededRandom } from "../../random.ts";
+import type { ClientSession } from "../clients/clientSession.ts";
 import { ClientTransport } from "../clients/transport.ts";
 import type { Cluster } from "../cluster.ts";
 
@@ -34,6 +35,32 @@ export function sendInvalidClientFrames(cluster: Cluster): void {
       cluster.schedule(30 + random.nextInt(50), () => transport.send(createBadFrame(random)));
     cluster.schedule(100 + random.nextInt(1500), () => transport.end());
   }
+}
+
+/** Tries to resume a session with a password that is missing, too short, or wrong in one bit. */
+export function sendWrongPassword(cluster: Cluster, { id, password }: ClientSession): void {
+  const { random, time } = cluster;
+  const process = cluster.getProcess(cluster.pickRandomSid());
+  const core = process?.core ?? null;
+  if (id === 0n || process === null || core === null || process.pausedUntilMs > time.nowMs) return;
+  const origin = { remoteAddress: "127.0.0.1", remotePort: 1, secure: false, authIds: [] };
+  const flipBit = (index: number): Uint8Array => password.map((byte, i) => (i === index ? byte ^ 1 : byte));
+  const passwords = [
+    null,
+    new Uint8Array(0),
+    password.subarray(0, 8),
+    flipBit(0),
+    flipBit(password.length - 1),
+  ];
+  for (const passwd of passwords) {
+    let connection = null as ClientConnection | null;
+    process.handleInput(() => (connection = core.accept(origin)));
+    if (connection === null) continue;
+    const transport = new ClientTransport(process, core, connection, time, random);
+    transport.send(encodeConnectRequest({ sessionId: id, passwd }));
+    cluster.schedule(100, () => transport.end());
+  }
+  cluster.reporter.recordCase("wrong passwords");
 }
 
 function createBadFrame(random: SeededRandom): Uint8Array {

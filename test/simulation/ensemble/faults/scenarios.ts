@@ -264,6 +264,16 @@ export function interruptWrites(
   });
 }
 
+/** Slows down all disks, so that the conflicting writes and closes of all clients are pending together. */
+export function overlapWrites(cluster: Cluster, clients: readonly SimulatedClient[]): void {
+  const slowedSids = cluster.sids.filter((sid) => !cluster.slowDiskSids.has(sid));
+  const durationMs = 300;
+  for (const sid of slowedSids) cluster.slowDiskSids.add(sid);
+  for (const client of [...clients, ...clients, ...clients])
+    cluster.schedule(cluster.random.nextInt(durationMs), () => client.sendConflictingWrites(0.25));
+  cluster.schedule(durationMs, () => slowedSids.forEach((sid) => cluster.slowDiskSids.delete(sid)));
+}
+
 /** Partitions a minority from the majority. Only the majority notices immediately. */
 function separateFromMajority(cluster: Cluster, minoritySids: readonly bigint[], durationMs: number): void {
   cluster.isolate(minoritySids, durationMs);
