@@ -1,4 +1,5 @@
 import { failoverMutants } from "./failover.ts";
+import { invariantMutants } from "./invariants.ts";
 import type { Mutants } from "./mutant.ts";
 import { electionMutants, reconfigurationMutants, syncMutants } from "./quorum.ts";
 import { regressionMutants } from "./regressions.ts";
@@ -14,6 +15,7 @@ export const mutants: Mutants = {
   ...staleReadMutants,
   ...regressionMutants,
   ...failoverMutants,
+  ...invariantMutants,
   ...reconfigurationMutants,
   ...repairMutants,
   ...serviceMutants,
