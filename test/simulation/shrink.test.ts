@@ -1,9 +1,16 @@
 import { expect } from "chai";
-import { mutants } from "./ensemble/mutants/registry.ts";
+import { overrideFileSystem, type Mutant } from "./ensemble/mutants/mutant.ts";
 import { formatFailureReport, shrink, type MinimizedRun } from "./ensemble/shrink.ts";
 import { EnsembleSimulation, type SimulationOptions, type SimulationResult } from "./ensemble/simulation.ts";
 
-const mutant = mutants["any single server counts as a quorum"];
+/** Startup overlooks the logs. Only a restart exposes this bug, so the smallest run still has a fault. */
+const mutant: Mutant = {
+  wrapDisk: (disk) =>
+    overrideFileSystem(disk, {
+      list: async (directory) =>
+        (await disk.list(directory))?.filter(({ name }) => !name.startsWith("log.")) ?? null,
+    }),
+};
 const initialSeconds = 8;
 const initialClients = 4;
 
@@ -15,6 +22,7 @@ async function findFirstFailure(): Promise<MinimizedRun> {
       seconds: initialSeconds,
       clients: initialClients,
       mutant,
+      faultKinds: ["restartAllAtOnce"],
     };
     const result = await new EnsembleSimulation(options).run();
     if (result.violations.length > 0) return { options, result };
