@@ -251,7 +251,7 @@ export class History {
       this.#reporter.recordCase("closes with pending ephemeral znodes");
     const bytes = paths.reduce((sum, path) => sum + 4 + Buffer.byteLength(path), 0);
     if (loggedPaths === null || bytes > this.#settings.prep.maxTxnBytes) return;
-    if (loggedPaths.toSorted().join() !== paths.toSorted().join())
+    if (loggedPaths.map(String).sort().join() !== paths.toSorted().join())
       this.#reporter.reportViolation(
         `transaction ${toHex(zxid)} lists [${loggedPaths.join()}], but the session owns [${paths.join()}]`,
       );

@@ -43,10 +43,12 @@ export class SessionOracle {
     const request = decodeConnectRequest(frame);
     if (request === null) return deliver();
     const { sessionId, lastZxidSeen } = request;
-    if (lastZxidSeen > (member.process.core?.lastProcessedZxid ?? lastZxidSeen))
-      member.recordCase("clients ahead of their server");
+    const isAhead = lastZxidSeen > (member.process.core?.lastProcessedZxid ?? lastZxidSeen);
+    if (isAhead) member.recordCase("clients ahead of their server");
     this.#handshakes.set(connection, { member, request });
     deliver();
+    if (isAhead && (connection.phase === "connecting" || connection.phase === "open"))
+      member.report(`did not reject a client that has seen the later zxid ${toHex(lastZxidSeen)}`);
     if (sessionId !== 0n && connection.sessionId === sessionId) this.#setOwner(member, sessionId, member);
   }
 
@@ -107,18 +109,15 @@ export class SessionOracle {
     if (reader.readInt() + 4 < minConnectResponseBytes) return;
     const response = ConnectResponse.read(reader);
     const { member, request } = handshake;
-    const problem = response.timeOut > 0 ? this.#findHandshakeProblem(member, request, response) : null;
+    const problem = response.timeOut > 0 ? this.#findHandshakeProblem(request, response) : null;
     if (problem !== null) member.report(`accepted session ${toHex(response.sessionId)} ${problem}`);
   }
 
-  #findHandshakeProblem(member: Member, request: ConnectRequest, response: ConnectResponse): string | null {
+  #findHandshakeProblem(request: ConnectRequest, response: ConnectResponse): string | null {
     const { minSessionTimeoutMs, maxSessionTimeoutMs, localSessionsEnabled } = this.#cluster.settings.server;
     const { sessionId, timeOut } = response;
-    const { core } = member.process;
     if (timeOut !== Math.min(Math.max(request.timeOut, minSessionTimeoutMs), maxSessionTimeoutMs))
       return `with timeout ${timeOut}, although the client requested ${request.timeOut}`;
-    if (core !== null && request.lastZxidSeen > core.lastProcessedZxid)
-      return `at ${toHex(core.lastProcessedZxid)}, although the client has seen ${toHex(request.lastZxidSeen)}`;
     const password = this.#passwordById.get(sessionId);
     if (request.sessionId !== 0n) {
       if (request.sessionId !== sessionId) return `instead of ${toHex(request.sessionId)}`;
