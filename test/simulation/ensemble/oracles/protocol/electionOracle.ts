@@ -1,5 +1,5 @@
 import { PeerState, type Notification } from "../../../../../protocol/records/election.ts";
-import { isPreVote, VoteVersion } from "../../../../../protocol/records/extensions.ts";
+import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 import { formatPosition, isAhead, type Member, type Position } from "./member.ts";
 
@@ -246,4 +246,8 @@ function isBetter(a: Vote, b: Vote): boolean {
 
 function formatVote(vote: Vote): string {
   return `server ${vote.leader} (${formatPosition(toPosition(vote))}, round ${vote.electionEpoch})`;
+}
+
+function isPreVote({ version }: Notification): boolean {
+  return version === VoteVersion.preVoteRequest || version === VoteVersion.preVoteReply;
 }
