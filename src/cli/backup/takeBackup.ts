@@ -246,14 +246,15 @@ async function captureFromDataDir(
   const zxid = await readShutdownZxid(wrapDiskErrors(nodeFileSystem, "DISK_FAULT"), snapshotDir);
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));
-  const shutdown = zxid === null ? null : { zxid, hasFinalSnapshot: false, recoveredZxid: state.zxid };
-  if (shutdown !== null && decideLogTrust({ ...facts, shutdown }).hasLostLogs)
-    throw new ZabraError(
-      `the logs in ${sourceDirs.logs} end before the member's shutdown at ${formatHex(shutdown.zxid)}, so the ` +
-        "backup would be missing writes",
-      "mount the member's current dataLogDir volume, or back up another member",
-      { code: "FAILED" },
-    );
+  if (zxid !== null && state.zxid < zxid) {
+    const problem = `the logs in ${sourceDirs.logs} end before the member's shutdown at ${formatHex(zxid)}`;
+    const fix = "mount the member's current dataLogDir volume, or back up another member";
+    const shutdown = { zxid, hasFinalSnapshot: false, recoveredZxid: state.zxid };
+    if (decideLogTrust({ ...facts, shutdown }).hasLostLogs)
+      throw new ZabraError(`${problem}, so the backup would be missing writes`, fix, { code: "FAILED" });
+    // The member trusts logs that have its ID, because a restore or a leader may have shortened them.
+    onWarning(`${problem}, so the backup may be missing writes; if they are a stale copy, ${fix}`);
+  }
   if (isRecordedLogMissing(newestLog, await readdir(sourceDirs.logs)))
     throw new ZabraError(
       `the member's newest log, ${newestLog}, is not in ${sourceDirs.logs}, so the backup could be missing writes`,

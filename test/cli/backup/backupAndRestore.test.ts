@@ -222,8 +222,14 @@ describe("the backup and restore tooling", function () {
     const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir);
     expect([code, readdirSync(backupsDir)]).to.deep.equal([1, []]);
     expect(stderr).to.include("end before the member's shutdown at 0xffff");
+    write("directoryId", "1");
+    const backupWithId = await runCli("backup", backupsDir, "--from", dataDir);
+    expect(backupWithId.code).to.equal(0);
+    expect(backupWithId.stderr).to.include("at 0xffff, so the backup may be missing writes");
     write("currentEpoch.tmp", "0\n1\n");
-    expect((await runCli("backup", backupsDir, "--from", dataDir)).code).to.equal(0);
+    const completeBackup = await runCli("backup", backupsDir, "--from", dataDir);
+    expect(completeBackup.code).to.equal(0);
+    expect(completeBackup.stderr).to.not.include("missing writes");
   });
 
   it("refuses to back up a transaction log whose last record has a corrupt length", async () => {
