@@ -19,7 +19,13 @@ import {
   recordMemberList,
 } from "./memberListGuard.ts";
 import { decodeNotification, hasTree, noDatabaseZxid, type ReceivedNotification } from "./notifications.ts";
-import { canBeLateReply, canBeRepeatedVote, designatedRound, recordFirstVote } from "./staleVotes.ts";
+import {
+  canBeLateReply,
+  canBeRepeatedVote,
+  designatedRound,
+  recordFirstVote,
+  unknownEpoch,
+} from "./staleVotes.ts";
 import {
   defaultElectionOptions,
   getVoters,
@@ -216,7 +222,10 @@ export class FastLeaderElection {
     this.#local = { ...this.#local, isParticipant };
     // Assume that a voter accepts the designated leader unless it has voted for another server.
     for (const sid of getVoters(this.#configs)) this.#voters.update(sid).election.latestLeader ??= leader;
-    const vote = { ...this.#toVote({ leader, zxid, peerEpoch: -1n }), electionEpoch: designatedRound };
+    const vote = {
+      ...this.#toVote({ leader, zxid, peerEpoch: unknownEpoch }),
+      electionEpoch: designatedRound,
+    };
     this.#becomeDecided(leader === this.#currentVote.leader ? this.#currentVote : vote);
   }
 

@@ -8,6 +8,9 @@ import type { Voter, VoterTable } from "./voters.ts";
 /** The round in the vote for a leader that a reconfiguration has designated. */
 export const designatedRound = -1n;
 
+/** The epoch in that vote, until the leader is established. */
+export const unknownEpoch = -1n;
+
 export function recordFirstVote(voters: VoterTable, sid: bigint, vote: Vote): void {
   voters.update(sid).process.firstVote ??= vote;
 }

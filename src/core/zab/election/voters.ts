@@ -72,7 +72,7 @@ export interface PreVoteSeries {
   readonly lastMs: number;
 }
 
-/** Never reset. */
+/** Not reset by rounds, elections or connections. */
 class ProcessFacts {
   /** [voters] When the latest notification arrived. */
   lastContactMs = -Infinity;

@@ -2,7 +2,7 @@ import { PeerState } from "../../../../protocol/records/election.ts";
 import { getEpoch } from "../../../../protocol/zxidAndHex.ts";
 import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
-import { isElected } from "../election/staleVotes.ts";
+import { isElected, unknownEpoch } from "../election/staleVotes.ts";
 import type { Vote } from "../election/types.ts";
 import type { VoterTable } from "../election/voters.ts";
 import { isMoreRecent, type StateSummary } from "../leader/epochAgreement.ts";
@@ -123,9 +123,9 @@ export class LearnerManager {
         lastLoggedZxid: lastZxid,
         needsSnapshot: history.needsSnapshot || !history.canTruncate,
         hasAbstained,
-        // Until it is established, a designated leader has epoch -1. It has logged at least the reconfiguration.
+        // A designated leader has logged at least the reconfiguration.
         leader: {
-          currentEpoch: vote.peerEpoch === -1n ? getEpoch(vote.zxid) : Number(vote.peerEpoch),
+          currentEpoch: vote.peerEpoch === unknownEpoch ? getEpoch(vote.zxid) : Number(vote.peerEpoch),
           lastZxid: vote.zxid,
         },
         configVersion: committed.version,
