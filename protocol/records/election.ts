@@ -65,6 +65,11 @@ function readInitialMessage(reader: JuteReader): InitialMessage {
 export const PeerState = { LOOKING: 0, FOLLOWING: 1, LEADING: 2, OBSERVING: 3 } as const;
 export type PeerState = (typeof PeerState)[keyof typeof PeerState];
 
+/**
+ * Sentinel (Long.MIN_VALUE) for the leader, zxid and epoch in the vote of a server that cannot be elected.
+ */
+export const noVote = -(2n ** 63n);
+
 /** Value of Notification.version since 3.5. Notifications of this version include a config. */
 export const notificationVersion = 0x2;
 

@@ -1,9 +1,9 @@
+import { noVote } from "../../../protocol/records/election.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import type { AccessControl } from "../../core/auth/accessControl.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import { noVote } from "../../core/zab/election/votes.ts";
 import { clearInterval, monotonicMs, setInterval, wallMs } from "../../node/realTime.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
 import type { RoleEntry, VoteEntry } from "../../server/peers/electionHistory.ts";

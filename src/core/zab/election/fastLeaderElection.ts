@@ -1,4 +1,4 @@
-import { notificationVersion, PeerState } from "../../../../protocol/records/election.ts";
+import { noVote, notificationVersion, PeerState } from "../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../protocol/records/extensions.ts";
 import { assert } from "../../../util/assert.ts";
 import { canBeMissingWrites, getAwaitedVoters, recordEvidence, shouldAbstain } from "./dataLossGuard.ts";
@@ -44,7 +44,6 @@ import {
   isBehind,
   isPreferred,
   noCandidate,
-  noVote,
   toCandidate,
   type Candidate,
 } from "./votes.ts";

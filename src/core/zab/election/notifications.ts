@@ -1,8 +1,7 @@
 // The only module that knows how a notification encodes its kind, the sender's data and the override.
-import { PeerState, type Notification } from "../../../../protocol/records/election.ts";
+import { noVote, PeerState, type Notification } from "../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../protocol/records/extensions.ts";
 import type { DataLossReason, ElectionConfig, Vote } from "./types.ts";
-import { noVote } from "./votes.ts";
 
 /** A vote is `invalid` if its state is not a `PeerState`. Such a vote is not counted. */
 export type NotificationKind = "vote" | "invalid" | "preVoteRequest" | "preVoteReply";

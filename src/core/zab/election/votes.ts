@@ -1,10 +1,5 @@
-import { PeerState } from "../../../../protocol/records/election.ts";
+import { noVote, PeerState } from "../../../../protocol/records/election.ts";
 import type { ElectionConfigs, ElectionState, Vote } from "./types.ts";
-
-/**
- * Sentinel (Long.MIN_VALUE) for the leader, zxid and epoch in the vote of a server that cannot be elected.
- */
-export const noVote = -(2n ** 63n);
 
 /** The fields that are used to compare proposals. */
 export type Candidate = Pick<Vote, "leader" | "zxid" | "peerEpoch">;

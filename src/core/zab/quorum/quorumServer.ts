@@ -1,6 +1,6 @@
+import { noVote } from "../../../../protocol/records/election.ts";
 import { ZabraError } from "../../../util/zabraError.ts";
 import { parseIpAddress } from "../../auth/providers/ip.ts";
-import { noVote } from "../election/votes.ts";
 
 /** The address that other peers use to reach a server: a host, a quorum port and an election port. */
 export interface ServerAddress {

@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import {
+  noVote,
   notificationVersion,
   PeerState,
   type Notification,
@@ -13,7 +14,6 @@ import type {
   ElectionConfig,
   ElectionState,
 } from "../../../../../src/core/zab/election/types.ts";
-import { noVote } from "../../../../../src/core/zab/election/votes.ts";
 import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import { createMajorityConfig } from "./simulatedEnsemble.ts";
 
@@ -558,7 +558,7 @@ describe("FastLeaderElection", () => {
       for (const sid of [1n, 2n])
         election.handleNotification(
           sid,
-          { ...previousResult, version: notificationVersion, config: "", senderConfig: null },
+          decodeNotification({ ...previousResult, version: notificationVersion, config: "" }, null),
           nowMs,
         );
       expect(election.deadlineMs - nowMs).to.be.at.most(2000);
@@ -645,7 +645,7 @@ describe("FastLeaderElection", () => {
     election.startElection(electionState, configs, 0);
     const vote = { leader: 3n, zxid: 5n, electionEpoch: 1n, peerEpoch: 1n, state: PeerState.LOOKING };
     const receiveVote = (sid: bigint): void =>
-      election.handleNotification(sid, { ...vote, version: 2, config: "", senderConfig: null }, 0);
+      election.handleNotification(sid, decodeNotification({ ...vote, version: 2, config: "" }, null), 0);
     receiveVote(1n);
     receiveVote(2n);
     expect(election.deadlineMs).to.equal(200);
@@ -687,11 +687,10 @@ describe("FastLeaderElection", () => {
       peerEpoch: 2n,
       version: 2,
       config: "",
-      senderConfig: null,
     };
-    election.handleNotification(1n, { ...vote, state: PeerState.FOLLOWING }, 0);
+    election.handleNotification(1n, decodeNotification({ ...vote, state: PeerState.FOLLOWING }, null), 0);
     expect(decisions).to.deep.equal([]);
-    election.handleNotification(2n, { ...vote, state: PeerState.LEADING }, 0);
+    election.handleNotification(2n, decodeNotification({ ...vote, state: PeerState.LEADING }, null), 0);
     expect(decisions).to.deep.equal([[PeerState.FOLLOWING, 2n]]);
   });
 

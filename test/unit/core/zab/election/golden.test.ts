@@ -1,10 +1,9 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
-import { Notification, PeerState } from "../../../../../protocol/records/election.ts";
+import { noVote, Notification, PeerState } from "../../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
 import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
 import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
-import { noVote } from "../../../../../src/core/zab/election/votes.ts";
 import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import { createMajorityConfig } from "./simulatedEnsemble.ts";
 

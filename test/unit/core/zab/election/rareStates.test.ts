@@ -1,6 +1,7 @@
 // Election rules that depend on states that the scenarios cannot set up, or cannot observe.
 import { expect } from "chai";
 import {
+  noVote,
   notificationVersion,
   PeerState,
   type Notification,
@@ -14,7 +15,6 @@ import type {
   ElectionConfigs,
   ElectionState,
 } from "../../../../../src/core/zab/election/types.ts";
-import { noVote } from "../../../../../src/core/zab/election/votes.ts";
 import { Oracle } from "../../../../../src/core/zab/quorum/oracle.ts";
 import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import { createMajorityConfig } from "./simulatedEnsemble.ts";

@@ -1,10 +1,9 @@
 // Assertions terminate the server, so no input on the election port may trip one. These seeded runs send a
 // whole peer votes that no correct server would send, in every state of its data and configuration.
 import { expect } from "chai";
-import { PeerState, type Notification } from "../../../../../protocol/records/election.ts";
+import { noVote, PeerState, type Notification } from "../../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
 import { CommittedLog } from "../../../../../src/core/storage/committedLog.ts";
-import { noVote } from "../../../../../src/core/zab/election/votes.ts";
 import type { Learner } from "../../../../../src/core/zab/learner/learner.ts";
 import { PeerData } from "../../../../../src/core/zab/peer/peerData.ts";
 import { QuorumPeer } from "../../../../../src/core/zab/peer/quorumPeer.ts";
