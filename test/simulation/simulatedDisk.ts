@@ -506,16 +506,24 @@ class SimulatedFile implements FileHandle {
   }
 }
 
-class SimulatedDiskError extends Error {}
+class SimulatedDiskError extends Error {
+  path = "";
+}
 
 /** Creates an error like those thrown by Node's fs module. */
 export function createDiskError(code: string, path: string): Error {
-  return Object.assign(new SimulatedDiskError(`${code}: simulated, '${path}'`), { code });
+  return Object.assign(new SimulatedDiskError(`${code}: simulated, '${path}'`), { code, path });
+}
+
+/** Returns the path on which an injected error occurred, or null for any other error. */
+export function getFailedPath(error: unknown): string | null {
+  if (error instanceof ZabraError) return getFailedPath(error.cause);
+  return error instanceof SimulatedDiskError ? error.path : null;
 }
 
 /** Returns whether an error comes from the simulated disk, directly or as the cause of a `ZabraError`. */
 export function isInjectedDiskError(error: unknown): boolean {
-  return error instanceof ZabraError ? isInjectedDiskError(error.cause) : error instanceof SimulatedDiskError;
+  return getFailedPath(error) !== null;
 }
 
 function recordDirectoryChange(dir: Directory, change: DirectoryChange): void {

@@ -46,6 +46,8 @@ export class Cluster {
   readonly storedConfigs = new Map<bigint, SimulatedConfigFiles>();
   /** Servers whose disk latency is 40 times the normal latency. */
   readonly slowDiskSids = new Set<bigint>();
+  /** No sync that starts before this time completes earlier, on any disk. */
+  disksStalledUntilMs = 0;
   /** Number of actions passed to `schedule()` that have not run yet. */
   pendingActionCount = 0;
   /** Called with each new process, before it starts. */
@@ -150,7 +152,8 @@ export class Cluster {
     disk.onOperation = ({ name, path, position = 0, bytes = null }) => {
       this.network.recordOutput?.(`disk ${sid} ${name} ${path} ${position}`, bytes);
       const latencyFactor = this.slowDiskSids.has(sid) ? 40 : 1;
-      if (name === "datasync") return this.time.sleep((0.3 + random.next() * 3) * latencyFactor);
+      const stallMs = Math.max(0, this.disksStalledUntilMs - this.time.nowMs);
+      if (name === "datasync") return this.time.sleep(stallMs + (0.3 + random.next() * 3) * latencyFactor);
       if (name === "write") return this.time.sleep(random.next() * 0.3 * latencyFactor);
       return undefined;
     };

@@ -476,7 +476,13 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     const process = cluster.getProcess(sid);
     this.trace(sid, `exited: ${String(error)}`);
     if (isInjectedDiskError(error)) {
-      cluster.schedule(0, () => cluster.getProcess(sid) === process && cluster.kill(sid));
+      const kill = (): void => void (cluster.getProcess(sid) === process && cluster.kill(sid));
+      cluster.schedule(0, () => {
+        if (process?.isAlive !== true) return;
+        void this.#protocolOracles.closeAfterFailure(sid, error).then(() => cluster.schedule(0, kill));
+      });
+      // A supervisor sometimes kills the process before it has closed its files.
+      cluster.schedule(cluster.random.chance(0.2) ? 0 : 400, kill);
       cluster.schedule(500 + cluster.random.nextInt(3000), () => cluster.restart(sid));
     } else if (!(error instanceof Error && error.name === "ZabraError" && this.#dataFaults.onExit(sid)))
       this.reportDataLoss(`server ${sid}: ${String(error)}`);

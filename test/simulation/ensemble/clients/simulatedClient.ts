@@ -126,6 +126,11 @@ export class SimulatedClient implements RequestSender, SessionListener {
     });
   }
 
+  /** Pipelines requests whose results only the oracles check, unless the client cannot write now. */
+  sendAll(requests: readonly Request[]): void {
+    this.#pipeline(1, () => requests.forEach((request) => this.send(request, () => undefined)));
+  }
+
   /** Pipelines the next requests of most workloads, unless the client cannot write now. */
   advanceWorkloads(): void {
     this.#pipeline(2 * this.#options.workloads.length, () => this.#workloadRunner.sendNext());

@@ -20,6 +20,7 @@ import {
   floodIsolatedLeader,
   injectFaultIntoBareMajority,
   interruptWrites,
+  overlapCleanup,
   overlapWrites,
   restartUnnoticed,
   strandClients,
@@ -316,6 +317,7 @@ export class FaultInjector {
     const { random } = cluster;
     return {
       slowDisk: () => this.#slowDownDisk(cluster.pickRandomSid()),
+      stallDisks: () => this.inject("overlapCleanup"),
       fsyncError: () => this.#injectDiskError(cluster.pickRandomSid(), ["datasync"], "EIO"),
       writeError: () => this.#injectDiskError(cluster.pickRandomSid(), ["write", "truncate"], "EIO"),
       fullDisk: () => this.#injectDiskError(cluster.pickRandomSid(), ["write", "open"], "ENOSPC"),
@@ -398,6 +400,7 @@ export class FaultInjector {
       wrongPassword: () =>
         sendWrongPassword(this.#cluster, this.#clients[random.nextInt(this.#clients.length)].session),
       overlapWrites: () => overlapWrites(this.#cluster, this.#clients),
+      overlapCleanup: () => overlapCleanup(this.#cluster, this.#clients),
       moveClients: () =>
         this.#clients.forEach(({ session }) =>
           session.reconnect(random.nextInt(random.chance(0.5) ? 20 : 500)),

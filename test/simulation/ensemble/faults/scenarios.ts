@@ -1,6 +1,7 @@
 // Multi-step fault scenarios for states that independent random faults rarely reach.
 import type { SimulatedClient } from "../clients/simulatedClient.ts";
 import type { Cluster } from "../cluster.ts";
+import { generateCleanupRace, generateExpiredZnode } from "../workloads/cleanupRaces.ts";
 
 /**
  * Makes the majority elect a new leader without the old leader noticing. The old leader is partitioned,
@@ -272,6 +273,28 @@ export function overlapWrites(cluster: Cluster, clients: readonly SimulatedClien
   for (const client of [...clients, ...clients, ...clients])
     cluster.schedule(cluster.random.nextInt(durationMs), () => client.sendConflictingWrites(0.25));
   cluster.schedule(durationMs, () => slowedSids.forEach((sid) => cluster.slowDiskSids.delete(sid)));
+}
+
+/**
+ * Stalls all disks until the leader's cleaner has run. The cleaner selects znodes from the committed tree, while
+ * writes to these znodes, other conflicting writes and session closes are pending.
+ */
+export function overlapCleanup(cluster: Cluster, clients: readonly SimulatedClient[]): void {
+  const { random, time } = cluster;
+  const { containerCheckIntervalMs, prep } = cluster.settings.server;
+  const stallMs = containerCheckIntervalMs + 100;
+  for (const client of clients) {
+    const names = [`${client.name}1`, `${client.name}2`];
+    for (const name of names) client.sendAll(generateExpiredZnode(random, name, prep.extendedTypesEnabled));
+    cluster.schedule(clientStepMs, () => {
+      cluster.disksStalledUntilMs = time.nowMs + stallMs;
+      for (const name of names) client.sendAll(generateCleanupRace(random, name));
+      client.sendConflictingWrites(0.25);
+    });
+    // These writes can also follow a pending deletion.
+    cluster.schedule(stallMs, () => client.sendAll(generateCleanupRace(random, names[0])));
+  }
+  cluster.schedule(clientStepMs + stallMs, () => undefined);
 }
 
 /** Partitions a minority from the majority. Only the majority notices immediately. */

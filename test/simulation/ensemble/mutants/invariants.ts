@@ -141,6 +141,60 @@ export const invariantMutants: Mutants = {
       },
     ],
   },
+  "general: an empty member does not count itself as possibly missing writes": {
+    patches: [
+      {
+        file: "zab/election/dataLossGuard.ts",
+        before: "const unaccountedSids = new Set(getVoters(configs));",
+        after: "const unaccountedSids = new Set([...getVoters(configs)].filter((sid) => sid !== local.sid));",
+      },
+    ],
+  },
+  "general: a new round ignores the server's own candidacy": {
+    patches: [
+      {
+        file: "zab/election/fastLeaderElection.ts",
+        before: "if (isNewRound) this.#enterRound(vote.electionEpoch, this.#getInitialProposal());",
+        after: "if (isNewRound) this.#enterRound(vote.electionEpoch, toCandidate(vote));",
+      },
+    ],
+  },
+  "general: an empty member counts toward the quorum of a leader that it did not vote for": {
+    patches: [
+      {
+        file: "zab/election/fastLeaderElection.ts",
+        before: "canBeMissingWrites(this.#view) && this.#proposal.leader !== leader;",
+        after: "canBeMissingWrites(this.#view) && this.#proposal.leader === noVote;",
+      },
+    ],
+  },
+  "general: a resume does not restart the session timeout": {
+    patches: [
+      {
+        file: "requests/pipeline/sessionValidation.ts",
+        before: "wasLive = sessions.touch(session, clock.monotonicMs);",
+        after: "wasLive = true;",
+      },
+    ],
+  },
+  "general: a failed write stays in a rolled log": {
+    patches: [
+      {
+        file: "storage/logWriter.ts",
+        before: "    slot.file = file;\n    this.#syncedEndOffset = 0;\n",
+        after: "    slot.file = file;\n",
+      },
+    ],
+  },
+  "general: the cleaner deletes a container with a pending child": {
+    patches: [
+      {
+        file: "requests/writes/prepareZnodeOps.ts",
+        before: "  if (node.childCount > 0) return ErrorCode.NOTEMPTY;\n  if (node.getOwnerKind",
+        after: "  if (node.getOwnerKind",
+      },
+    ],
+  },
   "general: sessions expire late": {
     patches: [
       {

@@ -4,6 +4,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import { LoggedTxn, type TxnOp } from "../../../../protocol/records/txnCodec.ts";
 import { getCounter, getEpoch } from "../../../../protocol/zxidAndHex.ts";
 import type { Settings } from "../settings.ts";
+import { findCleanupProblem } from "./cleanupCheck.ts";
 import { ReferenceTree } from "./referenceTree.ts";
 import { toHex, type ViolationReporter } from "./reporter.ts";
 import { executeWrite, writeOpCodes, type WriteOutcome, type WriteRequest } from "./writeOracle.ts";
@@ -185,6 +186,7 @@ export class History {
     if (!request.isFromClient || !writeOpCodes.has(request.type)) {
       proposal.outcome =
         op.type === OpCode.error ? { ...successOutcome, err: op.record.err } : successOutcome;
+      if (request.type === OpCode.deleteContainer) this.#checkCleanup(proposal, proposal.outcome.err);
       return this.#applyServerTxn(proposal, header.clientId, op);
     }
     const { state } = request;
@@ -238,6 +240,17 @@ export class History {
       this.#closeSession(tree.get(paths[0])?.owner ?? 0n, paths, proposal);
       this.#reporter.recordCase("sessions closed in several transactions");
     }
+  }
+
+  #checkCleanup({ zxid, request: { body, state, isFromClient } }: Proposal, err: number): void {
+    if (state === undefined || isFromClient) return;
+    const path = new JuteReader(body).readString() ?? "";
+    const canDeleteUnused = this.#settings.containerMaxNeverUsedMs !== 0;
+    const { appliedZxid } = state;
+    const problem = findCleanupProblem({ znode: this.tree.get(path), err, appliedZxid, canDeleteUnused });
+    if (err === ErrorCode.NOTEMPTY) this.#reporter.recordCase("cleanups of refilled znodes");
+    if (err === ErrorCode.NONODE) this.#reporter.recordCase("cleanups of deleted znodes");
+    if (problem !== null) this.#reporter.reportDataLoss(`${toHex(zxid)}: the cleanup of ${path} ${problem}`);
   }
 
   /** A closeSession lists exactly the session's ephemeral znodes, unless the list is disabled or too long. */

@@ -79,6 +79,6 @@ function createPersistent(path: string, data: Uint8Array | null): Request {
   return { type: OpCode.create, body: { path, data, acl: openAcl, flags: PERSISTENT } };
 }
 
-function toMulti(ops: readonly Request[]): Request {
+export function toMulti(ops: readonly Request[]): Request {
   return { type: OpCode.multi, body: ops.map(({ type, body }) => ({ type, record: body })) } as Request;
 }

@@ -1,5 +1,6 @@
 import type { DiskStorage } from "../../../../../src/core/storage/diskStorage.ts";
 import { parseLogName, parseSnapshotName } from "../../../../../src/core/storage/fileNames.ts";
+import { getFailedPath } from "../../../simulatedDisk.ts";
 import { readZxids } from "../../dataFiles.ts";
 import { toHex } from "../reporter.ts";
 import { parseEpoch, type EpochFile } from "./durableState.ts";
@@ -13,6 +14,8 @@ export class DurabilityOracle {
   #isShuttingDown = false;
   /** The zxid to which the storage is truncating, if any. */
   #truncationZxid: bigint | null = null;
+  /** The last zxid that the log has reported as synced. */
+  #loggedZxid = 0n;
 
   /** @param onCurrentEpoch Called as soon as a new currentEpoch may be durable. */
   constructor(member: Member, onCurrentEpoch: (epoch: number) => void) {
@@ -24,8 +27,37 @@ export class DurabilityOracle {
   /** Checks a report that the log is synced up to `zxid`. */
   onLogged(zxid: bigint): void {
     const member = this.#member;
+    this.#loggedZxid = zxid;
     if (!member.durable.hasReached(zxid) && !member.hasUnreliableFiles)
       member.report(`reported ${toHex(zxid)} as synced before it was durable`);
+  }
+
+  /**
+   * Checks the shutdown after a disk error. After a failed sync, the page cache can show data that no later
+   * sync stores. The server must therefore remove exactly the transactions that it has not reported as synced.
+   *
+   * @param close Resolves to false if the server has told the operator that the removal failed.
+   */
+  async checkFailure(error: unknown, close: () => Promise<boolean>): Promise<void> {
+    const member = this.#member;
+    const { disk, core, peer } = member.process;
+    const { dirs, forceSync } = member.cluster.settings.storage;
+    const name = getFailedPath(error)?.slice(dirs.logs.length + 1) ?? "";
+    // A server that is not serving may be truncating or replacing its logs.
+    const requiredZxid = core !== null && member.durable.hasReached(this.#loggedZxid) ? this.#loggedZxid : 0n;
+    const countTxns = (bytes: Uint8Array = new Uint8Array(0)): number => readZxids({ bytes }).length;
+    const hasUnsyncedTxns = (): boolean =>
+      forceSync && countTxns(disk.getFile(dirs.logs, name)) > countTxns(disk.getDurableFile(dirs.logs, name));
+    const hadUnsyncedTxns = hasUnsyncedTxns();
+    const isClosed = await close();
+    // During startup, the server has not written to a log yet.
+    if (!isClosed || peer === null || parseLogName(name) === null || member.hasAlteredFiles) return;
+    if (hadUnsyncedTxns) member.recordCase("failed writes removed from a log");
+    const { reporter } = member.cluster;
+    if (hasUnsyncedTxns())
+      reporter.reportViolation(`server ${member.sid} left a failed write in ${name} when it exited`);
+    if (member.durable.readLastZxid() < requiredZxid)
+      reporter.reportViolation(`server ${member.sid} removed synced ${toHex(requiredZxid)} when it exited`);
   }
 
   /** Checks that a durable snapshot and the durable logs lead to each committed transaction on the disk. */
@@ -127,6 +159,7 @@ export class DurabilityOracle {
     const truncateAfter = storage.truncateAfter.bind(storage);
     storage.truncateAfter = async (zxid) => {
       this.#truncationZxid = zxid;
+      this.#loggedZxid = 0n;
       const isTruncated = await truncateAfter(zxid);
       this.#truncationZxid = null;
       if (isTruncated) this.#checkTruncation(zxid);

@@ -1,4 +1,5 @@
 import { Notification, PeerState } from "../../../../../protocol/records/election.ts";
+import { PacketType } from "../../../../../protocol/records/quorum.ts";
 import type { DiskStorage } from "../../../../../src/core/storage/diskStorage.ts";
 import type { QuorumPeer } from "../../../../../src/core/zab/peer/quorumPeer.ts";
 import type { Cluster } from "../../cluster.ts";
@@ -9,6 +10,7 @@ import type { History } from "../history.ts";
 import { toHex } from "../reporter.ts";
 import type { WriteRequest } from "../writeOracle.ts";
 import { ConnectionOracle } from "./connectionOracle.ts";
+import { DeadlineOracle } from "./deadlineOracle.ts";
 import { DurabilityOracle } from "./durabilityOracle.ts";
 import { ElectionOracle } from "./electionOracle.ts";
 import { LeaderOracle } from "./leaderOracle.ts";
@@ -23,6 +25,7 @@ interface MemberOracles {
   readonly election: ElectionOracle;
   readonly durability: DurabilityOracle;
   readonly tree: TreeOracle;
+  readonly deadlines: DeadlineOracle;
   /** Null unless the member won its last election. */
   leader: LeaderOracle | null;
   /** The connection to the leader or observer master in the member's latest role. */
@@ -62,6 +65,7 @@ export class ProtocolOracles {
       election: new ElectionOracle(member),
       durability: new DurabilityOracle(member, (epoch) => checkCurrentEpoch(oracles, epoch)),
       tree: new TreeOracle(member),
+      deadlines: new DeadlineOracle(member),
       leader: null,
       connection: null,
     };
@@ -89,8 +93,16 @@ export class ProtocolOracles {
     };
     const handleFrame = process.handleFrame.bind(process);
     process.handleFrame = (connection, frame) => {
-      if (connection.phase !== "new") return handleFrame(connection, frame);
-      this.sessions.onConnectRequest(member, connection, frame, () => handleFrame(connection, frame));
+      const deliver = (): void =>
+        oracles.deadlines.onFrame(connection, frame, () => handleFrame(connection, frame));
+      if (connection.phase === "new") this.sessions.onConnectRequest(member, connection, frame, deliver);
+      else deliver();
+    };
+    const startServing = process.startServing.bind(process);
+    process.startServing = (...args) => {
+      const server = startServing(...args);
+      oracles.deadlines.onServing();
+      return server;
     };
   }
 
@@ -113,9 +125,12 @@ export class ProtocolOracles {
       const connection = this.#connectionBySocket.get(socket);
       if (connection !== undefined && socket.peer !== null)
         oracles.leader?.onReceived(socket.peer.owner.sid, packet, connection.promise);
-      this.sessions.onLearnerPacket(oracles.member, handler, packet, () =>
-        handleLearnerPacket(handler, packet),
-      );
+      const deliver = (): void =>
+        this.sessions.onLearnerPacket(oracles.member, handler, packet, () =>
+          handleLearnerPacket(handler, packet),
+        );
+      if (connection === undefined) deliver();
+      else oracles.deadlines.onLearnerPacket(handler, packet, deliver);
     };
   }
 
@@ -134,6 +149,7 @@ export class ProtocolOracles {
     tapPackets(learnerSocket, (type, zxid, data) => {
       learner.connection = connection;
       connection.onLearnerPacket(type, zxid, data);
+      if (type === PacketType.PING) learner.deadlines.onPingSent(data);
     });
     tapPackets(masterSocket, (type, zxid, data) => connection.onMasterPacket(type, zxid, data));
   }
@@ -145,6 +161,14 @@ export class ProtocolOracles {
     if (epoch !== null) oracles.leader?.onEstablished(epoch);
     else if (oracles.connection?.isUpToDate !== true) oracles.member.report("served clients before UPTODATE");
     else this.onCommit(sid, lastZxid);
+  }
+
+  /** Shuts a server down after a disk error, and checks the files that it leaves. */
+  async closeAfterFailure(sid: bigint, error: unknown): Promise<void> {
+    const oracles = this.#oraclesBySid.get(sid);
+    // The process of the previous release has no such shutdown.
+    if (oracles?.member.isCurrentRelease !== true) return;
+    await oracles.durability.checkFailure(error, () => oracles.member.process.closeAfterFailure());
   }
 
   onProposed(sid: bigint, data: Uint8Array, request: WriteRequest): void {

@@ -1,0 +1,124 @@
+import { JuteReader } from "../../../../../protocol/jute/reader.ts";
+import { OpCode } from "../../../../../protocol/opcodes.ts";
+import { PacketType, TouchTable, type QuorumPacket } from "../../../../../protocol/records/quorum.ts";
+import type { ClientConnection } from "../../../../../src/core/requests/clients/clientConnection.ts";
+import type { ZooKeeperServer } from "../../../../../src/core/requests/zooKeeperServer.ts";
+import type { LearnerHandler } from "../../../../../src/core/zab/leader/learnerHandler.ts";
+import { toHex } from "../reporter.ts";
+import type { Member } from "./member.ts";
+
+/**
+ * Checks that each kind of session activity takes effect at the step that receives it. The server that expires
+ * the session must move its deadline, and any other server must report it in its next PING. A lost touch
+ * rarely ends a session, because the next touch hides it.
+ */
+export class DeadlineOracle {
+  readonly #member: Member;
+  /** The timeout of each session that this learner's next PING must report. */
+  readonly #unreportedTimeouts = new Map<bigint, number>();
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  get #server(): ZooKeeperServer | null {
+    const { process, isCurrentRelease } = this.#member;
+    return isCurrentRelease && process.core?.stopped === false ? process.core : null;
+  }
+
+  /** A new leader gives every committed session its full timeout. */
+  onServing(): void {
+    const server = this.#server;
+    this.#unreportedTimeouts.clear();
+    if (server?.role.kind !== "leader") return;
+    for (const [sessionId, timeoutMs] of server.timeouts) {
+      if (server.sessions.get(sessionId) === undefined)
+        this.#member.report(`does not track session ${toHex(sessionId)} as the new leader`);
+      this.#checkDeadline(sessionId, timeoutMs, "an election");
+    }
+  }
+
+  /** Observes a client's frame, which `deliver` passes to the server. */
+  onFrame(connection: ClientConnection, frame: Uint8Array, deliver: () => void): void {
+    const { phase } = connection;
+    const server = this.#server;
+    deliver();
+    if (server === null || server !== this.#server || connection.stale) return;
+    const { sessionId, sessionTimeoutMs } = connection;
+    if (phase === "new" && server.role.kind === "leader")
+      return this.#checkHandshake(sessionId, sessionTimeoutMs);
+    if (phase !== "open" || frame.length < 8) return;
+    const type = new JuteReader(frame, 4).readInt();
+    const session = server.sessions.get(sessionId);
+    if (type === OpCode.auth || type === OpCode.sasl || session === undefined || session.closing) return;
+    // The connection of a moved session can have another timeout than the session.
+    if (session.local || server.role.kind === "leader")
+      this.#checkDeadline(sessionId, Math.min(sessionTimeoutMs, session.timeoutMs), "a request");
+    else if (server.role.kind === "learner") this.#unreportedTimeouts.set(sessionId, sessionTimeoutMs);
+  }
+
+  /** Observes a packet from a learner, which `deliver` passes to the leader or observer master. */
+  onLearnerPacket(handler: LearnerHandler, { type, data }: QuorumPacket, deliver: () => void): void {
+    const server = this.#server;
+    const hasTouches = type === PacketType.PING || type === PacketType.LEASE;
+    if (server === null || data === null || handler.phase !== "serving") return deliver();
+    const touches = hasTouches && data.length > 0 ? TouchTable.decode(data) : [];
+    const previousDeadlinesMs = touches.map(({ sessionId }) => server.sessions.get(sessionId)?.expiryMs ?? 0);
+    deliver();
+    if (server !== this.#server || handler.isClosed) return;
+    if (server.role.kind !== "leader") {
+      if (type !== PacketType.PING) return;
+      for (const { sessionId, timeout } of touches) this.#unreportedTimeouts.set(sessionId, timeout);
+      if (touches.length > 0) this.#member.recordCase("touches through an observer master");
+      return;
+    }
+    if (type === PacketType.REVALIDATE) {
+      const reader = new JuteReader(data);
+      const sessionId = reader.readLong();
+      // A local session cannot move to another server.
+      if (server.sessions.get(sessionId)?.local !== false) return;
+      this.#member.recordCase("resumes through a learner");
+      return this.#checkHandshake(sessionId, reader.readInt());
+    }
+    // A delayed touch must not shorten a lease that the leader has granted.
+    for (const [index, { sessionId, timeout }] of touches.entries()) {
+      const remainingMs = previousDeadlinesMs[index] - server.clock.monotonicMs;
+      const activity = type === PacketType.PING ? "a touch" : "a lease renewal";
+      this.#checkDeadline(sessionId, Math.max(timeout, remainingMs), activity);
+    }
+  }
+
+  /** Checks a PING that this learner sends. */
+  onPingSent(data: Uint8Array | null): void {
+    const server = this.#server;
+    if (server === null || this.#unreportedTimeouts.size === 0) return;
+    const touches = data === null ? [] : TouchTable.decode(data);
+    for (const [id, timeoutMs] of this.#unreportedTimeouts) {
+      const isReported = touches.some(({ sessionId, timeout }) => sessionId === id && timeout === timeoutMs);
+      if (!isReported && server.timeouts.has(id) && server.sessions.get(id)?.closing !== true)
+        this.#member.report(`did not report the activity of session ${toHex(id)} with timeout ${timeoutMs}`);
+    }
+    this.#unreportedTimeouts.clear();
+  }
+
+  #checkHandshake(sessionId: bigint, timeoutMs: number): void {
+    const session = this.#server?.sessions.get(sessionId);
+    if (session?.closing === false && session.timeoutMs !== timeoutMs)
+      this.#member.report(
+        `gave session ${toHex(sessionId)} the timeout ${session.timeoutMs} instead of ${timeoutMs}`,
+      );
+    this.#checkDeadline(sessionId, timeoutMs, "a handshake");
+  }
+
+  #checkDeadline(sessionId: bigint, minRemainingMs: number, activity: string): void {
+    const server = this.#server;
+    const session = server?.sessions.get(sessionId);
+    if (server === null || session === undefined || session.closing) return;
+    const remainingMs = session.expiryMs - server.clock.monotonicMs;
+    if (remainingMs < minRemainingMs)
+      this.#member.report(
+        `would expire session ${toHex(sessionId)} ${remainingMs} ms after ${activity}, instead of at least ` +
+          `${minRemainingMs} ms`,
+      );
+  }
+}
