@@ -129,6 +129,8 @@ export function sampleConstants(sampler: SettingSampler): ConstantOverrides {
 /** Overrides the core's constants with these values until the next call. */
 export function applyConstants(constants: ConstantOverrides): void {
   if (typeof coreConstants === "undefined") return;
-  for (const constant of coreConstants) constant.set(constant.original);
-  for (const [key, value] of constants) findConstant(key, coreConstants).set(value);
+  // A patched mutant and the previous release each register another copy of every constant.
+  const declarations = [...new Map(coreConstants.map((constant) => [constant.key, constant])).values()];
+  const values = new Map([...constants].map(([key, value]) => [findConstant(key, declarations).key, value]));
+  for (const constant of coreConstants) constant.set(values.get(constant.key) ?? constant.original);
 }
