@@ -392,8 +392,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
       this.reportDataLoss(`client ${unfinishedClient.name} was not served after fault injection stopped`);
     for (const session of this.#sessions) session.stop(this.#random.chance(0.5));
     if (this.faultFreeSinceMs !== Infinity)
-      for (const { id, timeoutMs } of this.#sessions)
-        this.#protocolOracles.sessions.expectExpiry(id, timeoutMs);
+      for (const { id } of this.#sessions) this.#protocolOracles.sessions.expectExpiry(id);
     await this.#runUntil(
       () => false,
       maxSessionTimeoutMs + Math.max(sessionlessCnxnTimeoutMs * 2, 4000) + 4 * tickTimeMs,

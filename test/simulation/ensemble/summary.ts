@@ -37,6 +37,7 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "wrong passwords": 0.04,
   "expiry deadlines checked": 0.3,
   "confirmations requested from a deposed leader": 0.02,
+  "resumes with a shorter timeout": 0.02,
   "resumes through a learner": 0.4,
   "failed writes removed from a log": 0.02,
   "cleanups of refilled znodes": 0.04,

@@ -241,6 +241,17 @@ export class ClientSession {
     this.#onConnectionLoss(delayMs, sid);
   }
 
+  /**
+   * Resumes the session with half its timeout. A longer timeout is an exception to the lock guarantee in
+   * docs/reliability.md.
+   */
+  shortenTimeout(): void {
+    if (this.state !== "connected" || this.isPaused || this.#isClosing) return;
+    if (this.timeoutMs < 2 * this.#deps.settings.server.minSessionTimeoutMs) return;
+    this.#requestedTimeoutMs = Math.ceil(this.timeoutMs / 2);
+    this.reconnect(0);
+  }
+
   /** Delays what the client sends on its current connection. A new connection is not affected. */
   stallConnection(durationMs: number): void {
     this.#transport?.stall(durationMs);

@@ -399,6 +399,7 @@ export class FaultInjector {
       },
       wrongPassword: () =>
         sendWrongPassword(this.#cluster, this.#clients[random.nextInt(this.#clients.length)].session),
+      shortenTimeouts: () => this.#clients.forEach(({ session }) => session.shortenTimeout()),
       overlapWrites: () => overlapWrites(this.#cluster, this.#clients),
       overlapCleanup: () => overlapCleanup(this.#cluster, this.#clients),
       moveClients: () =>

@@ -7,13 +7,21 @@ export class SessionActivity {
   /** When the leader took over. A new leader grants every session its full timeout. */
   readonly #leaderSinceMs: number;
   readonly #lastActivityMs = new Map<bigint, number>();
+  readonly #reportedTimeoutsMs = new Map<bigint, number>();
 
   constructor(leaderSinceMs: number) {
     this.#leaderSinceMs = leaderSinceMs;
   }
 
-  touch(sessionId: bigint, nowMs: number): void {
+  /** @param timeoutMs The timeout of the client's connection, if a learner has reported the activity. */
+  touch(sessionId: bigint, nowMs: number, timeoutMs = Infinity): void {
     this.#lastActivityMs.set(sessionId, nowMs);
+    this.#reportedTimeoutsMs.set(sessionId, timeoutMs);
+  }
+
+  /** Returns the timeout that was reported with the last activity, or Infinity. */
+  getReportedTimeoutMs(sessionId: bigint): number {
+    return this.#reportedTimeoutsMs.get(sessionId) ?? Infinity;
   }
 
   /** Returns how long the session has been idle, measured on the leader's clock. */

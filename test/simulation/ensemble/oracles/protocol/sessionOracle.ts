@@ -23,6 +23,8 @@ export class SessionOracle {
   readonly #handshakes = new WeakMap<object, { readonly member: Member; readonly request: ConnectRequest }>();
   readonly #passwordById = new Map<bigint, string>();
   readonly #timeoutMsById = new Map<bigint, number>();
+  /** The shortest timeout with which a client has tried to resume each session. */
+  readonly #minTimeoutMsById = new Map<bigint, number>();
   /** For each leader's server, the learner connection or the member on which a session last resumed. */
   readonly #ownersByLeader = new WeakMap<object, Map<bigint, object>>();
   /** The learner connection whose REQUEST a leader is handling. */
@@ -46,6 +48,11 @@ export class SessionOracle {
     const isAhead = lastZxidSeen > (member.process.core?.lastProcessedZxid ?? lastZxidSeen);
     if (isAhead) member.recordCase("clients ahead of their server");
     this.#handshakes.set(connection, { member, request });
+    const timeoutMs = Math.max(request.timeOut, this.#cluster.settings.server.minSessionTimeoutMs);
+    if (timeoutMs < this.#getMinTimeoutMs(sessionId)) {
+      this.#minTimeoutMsById.set(sessionId, timeoutMs);
+      member.recordCase("resumes with a shorter timeout");
+    }
     deliver();
     if (isAhead && (connection.phase === "connecting" || connection.phase === "open"))
       member.report(`did not reject a client that has seen the later zxid ${toHex(lastZxidSeen)}`);
@@ -61,6 +68,11 @@ export class SessionOracle {
     else this.#forwarder = { handler, sessionId };
     deliver();
     this.#forwarder = null;
+  }
+
+  /** Returns 0 if the session is unknown. */
+  #getMinTimeoutMs(sessionId: bigint): number {
+    return this.#minTimeoutMsById.get(sessionId) ?? this.#timeoutMsById.get(sessionId) ?? 0;
   }
 
   #setOwner({ process: { core } }: Member, sessionId: bigint, owner: object): void {
@@ -83,7 +95,7 @@ export class SessionOracle {
     const { core } = member.process;
     const timeoutMs = core?.sessions.get(sessionId)?.timeoutMs ?? Infinity;
     const loggedTimeoutMs = core?.timeouts.get(sessionId) ?? 0;
-    if (timeoutMs < Math.min(this.#timeoutMsById.get(sessionId) ?? 0, loggedTimeoutMs))
+    if (timeoutMs < Math.min(this.#getMinTimeoutMs(sessionId), loggedTimeoutMs))
       member.report(`expired session ${toHex(sessionId)} with the shortened timeout ${timeoutMs}`);
   }
 
@@ -132,9 +144,11 @@ export class SessionOracle {
   }
 
   /** Checks that a session expires on time. Call when its client exits and no fault can occur anymore. */
-  expectExpiry(sessionId: bigint, timeoutMs: number): void {
+  expectExpiry(sessionId: bigint): void {
     const { time, settings, reporter } = this.#cluster;
     if (!this.#history.liveSessions.has(sessionId)) return;
+    // A new leader uses the session's first timeout, which is also its longest.
+    const timeoutMs = this.#timeoutMsById.get(sessionId) ?? settings.server.maxSessionTimeoutMs;
     // The last touch takes up to a tick to reach the leader, and the expiry is rounded up to the next tick.
     const limitMs = (timeoutMs + 2 * settings.server.tickTimeMs) * 1.02 + maxCommitMs;
     time.schedule(limitMs, () => {
