@@ -276,8 +276,8 @@ export function overlapWrites(cluster: Cluster, clients: readonly SimulatedClien
 }
 
 /**
- * Stalls all disks until the leader's cleaner has run. The cleaner selects znodes from the committed tree, while
- * writes to these znodes, other conflicting writes and session closes are pending.
+ * Stalls all disks until the leader's cleaner has run. The cleaner selects znodes from the committed tree,
+ * while writes to these znodes, other conflicting writes and session closes are pending.
  */
 export function overlapCleanup(cluster: Cluster, clients: readonly SimulatedClient[]): void {
   const { random, time } = cluster;

@@ -8,9 +8,9 @@ import { toHex } from "../reporter.ts";
 import type { Member } from "./member.ts";
 
 /**
- * Checks that each kind of session activity takes effect at the step that receives it. The server that expires
- * the session must move its deadline, and any other server must report it in its next PING. A lost touch
- * rarely ends a session, because the next touch hides it.
+ * Checks that each kind of session activity takes effect at the step that receives it. The server that
+ * expires the session must move its deadline, and any other server must report it in its next PING. A lost
+ * touch rarely ends a session, because the next touch hides it.
  */
 export class DeadlineOracle {
   readonly #member: Member;

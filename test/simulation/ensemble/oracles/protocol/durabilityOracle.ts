@@ -34,7 +34,7 @@ export class DurabilityOracle {
 
   /**
    * Checks the shutdown after a disk error. After a failed sync, the page cache can show data that no later
-   * sync stores. The server must therefore remove exactly the transactions that it has not reported as synced.
+   * sync stores. The server must remove exactly the transactions that it has not reported as synced.
    *
    * @param close Resolves to false if the server has told the operator that the removal failed.
    */
