@@ -32,8 +32,9 @@ export class ElectionOracle {
   }
 
   onReceived(sid: bigint, notification: Notification): void {
-    if (isPreVote(notification)) return;
     const member = this.#member;
+    // The previous release reads a pre-vote as an ordinary vote.
+    if (isPreVote(notification) && member.isCurrentRelease) return;
     const { state, electionEpoch, peerEpoch, version } = notification;
     if (member.configs.some(({ votingMembers }) => votingMembers.has(sid))) {
       if (!this.#firstRoundBySid.has(sid))
