@@ -189,3 +189,16 @@ export function injectReadErrors(disk: SimulatedDisk, random: SeededRandom): voi
       ? createDiskError(code, path)
       : null;
 }
+
+/** Makes an early write or sync of the next log fail, until the disk's `faultInjector` is cleared. */
+export function injectErrorAfterRoll(disk: SimulatedDisk, random: SeededRandom): void {
+  const operation = random.chance(0.75) ? "datasync" : "write";
+  let skipCount = random.nextInt(3);
+  let newLogPath: string | null = null;
+  disk.faultInjector = ({ name, path }) => {
+    if (name === "open" && path.includes("/log.")) newLogPath = path;
+    return name === operation && path === newLogPath && skipCount-- <= 0
+      ? createDiskError("EIO", path)
+      : null;
+  };
+}

@@ -4,7 +4,7 @@ import type { Cluster } from "../cluster.ts";
 import type { TransientState } from "../processInterfaces.ts";
 import type { DataFaultInjector } from "./dataFaults.ts";
 import { crashInEmptyEpoch, interruptDiscovery, returnDuringDiscovery } from "./discoveryFaults.ts";
-import { injectReadErrors } from "./diskFaults.ts";
+import { injectErrorAfterRoll, injectReadErrors } from "./diskFaults.ts";
 import type { ReconfigInjector } from "./membershipChanges.ts";
 import {
   createBadLeaderPacket,
@@ -318,7 +318,17 @@ export class FaultInjector {
     return {
       slowDisk: () => this.#slowDownDisk(cluster.pickRandomSid()),
       stallDisks: () => this.inject("overlapCleanup"),
-      fsyncError: () => this.#injectDiskError(cluster.pickRandomSid(), ["datasync"], "EIO"),
+      fsyncError: () => {
+        this.#injectDiskError(cluster.pickRandomSid(), ["datasync"], "EIO");
+        if (random.chance(0.5)) this.inject("errorAfterRoll");
+      },
+      errorAfterRoll: () => {
+        const disk = cluster.getProcess(cluster.pickRandomSid())?.disk;
+        if (disk === undefined || disk.faultInjector !== null) return;
+        injectErrorAfterRoll(disk, random);
+        for (const client of this.#clients) client.repeat("set", 10);
+        cluster.schedule(4000, () => (disk.faultInjector = null));
+      },
       writeError: () => this.#injectDiskError(cluster.pickRandomSid(), ["write", "truncate"], "EIO"),
       fullDisk: () => this.#injectDiskError(cluster.pickRandomSid(), ["write", "open"], "ENOSPC"),
       readError: () => this.#injectDiskError(cluster.pickRandomSid(), ["read"], "EIO"),
