@@ -120,8 +120,8 @@ export class VoterTable {
   }
 
   /**
-   * Returns a record for its owners to change. Records are never removed, so `sid` must be in a configuration:
-   * any host that reaches the election port can claim any ID.
+   * Returns a record for its owners to change. Records are never removed, so `sid` must be in a
+   * configuration: any host that reaches the election port can claim any ID.
    */
   update(sid: bigint): Readonly<VoterRecord> {
     const record = this.#recordBySid.get(sid) ?? new VoterRecord();
