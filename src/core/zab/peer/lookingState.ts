@@ -113,6 +113,8 @@ export class LookingState {
   readonly #random: () => number;
   readonly #listener: LookingStateListener;
   readonly #readOnlyService: ReadOnlyService;
+  /** The zxid of the tree when read-only mode last started. */
+  #readOnlyZxid = 0n;
   readonly #configCache = new ConfigCache();
   /** Set when a configuration change has stopped the election. `applyDecision()` then restarts it. */
   #shouldRestartElection = false;
@@ -144,6 +146,7 @@ export class LookingState {
     this.#readOnlyService = new ReadOnlyService(readOnlyModeEnabled, tickTimeMs, io, () => {
       assert(!history.needsSnapshot, "read-only mode must not serve a tree with a digest mismatch");
       history.data.dropSuspendedClients("timeout");
+      this.#readOnlyZxid = history.data.lastZxid;
     });
   }
 
@@ -229,6 +232,10 @@ export class LookingState {
    * Applies the election result. This is a separate step so that it does not run inside an election callback.
    */
   applyDecision(): void {
+    assert(
+      !this.isReadOnly || this.#deps.history.data.lastZxid === this.#readOnlyZxid,
+      "a transaction was applied in read-only mode",
+    );
     if (this.#shouldRestartElection) {
       this.#shouldRestartElection = false;
       this.startElection();
@@ -259,7 +266,7 @@ export class LookingState {
   startElection(): void {
     const { options, config, history, io, clock, learnerManager, electionMetrics } = this.#deps;
     assert(this.#deps.role.name === "looking", "election started before the previous role ended");
-    assert(history.isAllLogged, "election started while transactions are unsynced");
+    assert(history.isSettled, "election started before the tree and the disk had the same history");
     this.#nextElectionMs = this.repairCooldown.getEarliestElectionMs();
     if (this.#nextElectionMs > clock.monotonicMs) return this.election.pause();
     this.#nextElectionMs = Number.POSITIVE_INFINITY;

@@ -21,6 +21,7 @@ function setUp({
   const data = {
     dataLoss,
     corruption: null,
+    lastZxid: 0n,
     epochs: { current: dataLoss === null ? 1 : 0 },
     dropSuspendedClients: noop,
   };
@@ -37,7 +38,7 @@ function setUp({
         reconfigEnabled: true,
       },
       config: { isParticipant, electionConfigs: { committed: createConfig(members), lastSeen: null } },
-      history: { data, needsSnapshot, isAllLogged: true },
+      history: { data, needsSnapshot, isSettled: true },
       io: {
         report: (level: string) => level === "warn" && events.push("warn"),
         network: { notify: noop },
