@@ -50,10 +50,14 @@ export function parseQuorumServer(sid: bigint, text: string): QuorumServer {
   };
   // DIFFERS: ZooKeeper accepts this ID. An election could then count an empty proposal as a vote, and loop.
   if (BigInt.asIntN(64, sid) === noVote)
-    throw new ZabraError(`server.${sid}: in an election, this ID stands for no server`, "use another ID", {
-      code: "MEMBERS",
-      key: `server.${sid}`,
-    });
+    throw new ZabraError(
+      `server.${sid}: in an election, this ID stands for no server, so use another ID`,
+      "",
+      {
+        code: "MEMBERS",
+        key: `server.${sid}`,
+      },
+    );
   const [addressList, clientText = "", secureClientText, ...extraParts] = javaSplit(text, ";");
   // DIFFERS: ZooKeeper 3.10 accepts extra parts and then silently ignores the secure address.
   if (extraParts.length > 0) return fail("too many ';' separators, expected at most two");
