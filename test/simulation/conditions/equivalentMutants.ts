@@ -40,6 +40,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       "Read-only mode is stopped before a role starts, and only an election starts it, so stopping it again does nothing.",
   },
   "src/core/zab/peer/peerTxnHistory.ts": {
+    "isSettled: this.#logProgress.isAllLogged && !this.#isReplacingTree -> true": onlyAsserted,
     "isSettled: this.#logProgress.isAllLogged -> true": onlyAsserted,
     "isSettled: !this.#isReplacingTree -> true": onlyAsserted,
     "onLogged: readyWaiters.length === 0 -> false":
