@@ -4,13 +4,17 @@ import { hostname } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { withAbort } from "../../client/abort.ts";
-import { formatSnapshotName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import {
+  formatSnapshotName,
+  isLogDirectoryExpected,
+  parseSnapshotName,
+} from "../../core/storage/fileNames.ts";
 import { hasErrorCode, wrapDiskErrors } from "../../core/storage/fileSystem.ts";
 import { readShutdownZxid } from "../../core/storage/finalSnapshot.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { readBackupFacts, readRecordedLog } from "../../core/storage/logDirectoryId.ts";
 import { classifyTailStrictly, findLastWrittenLog } from "../../core/storage/logReader.ts";
-import { decideLogTrust, isLogDirectoryExpected, isRecordedLogMissing } from "../../core/storage/logTrust.ts";
+import { decideLogTrust, isRecordedLogMissing } from "../../core/storage/logTrust.ts";
 import { detectCompression, inspectSnapshot } from "../../core/storage/snapshotFormat.ts";
 import { fsyncDirectory } from "../../node/durableWrites.ts";
 import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";

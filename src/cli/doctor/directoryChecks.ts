@@ -1,8 +1,12 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from "node:fs";
 import { access, constants, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { isDataFile, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
-import { isLogDirectoryExpected } from "../../core/storage/logTrust.ts";
+import {
+  isDataFile,
+  isLogDirectoryExpected,
+  parseLogName,
+  parseSnapshotName,
+} from "../../core/storage/fileNames.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { findFileId, resolveExistingPart, type ExpectedFiles } from "../../server/disk/directoryLock.ts";

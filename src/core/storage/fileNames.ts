@@ -63,3 +63,8 @@ const metadataFileNames: ReadonlySet<string> = new Set([
 export function isDataFile(name: string): boolean {
   return parseLogName(name) !== null || parseSnapshotName(name) !== null || metadataFileNames.has(name);
 }
+
+/** Returns whether dataDir expects a log directory. `hasFile` tests for a file next to the snapshots. */
+export function isLogDirectoryExpected(hasFile: (name: string) => boolean): boolean {
+  return hasFile(expectedDirectoryIdFileName);
+}

@@ -2,7 +2,7 @@
  * Decides whether an ensemble member trusts its logs. See "Replaced log directories" in
  * docs/design/ensemble.md. This file does no I/O: `logDirectoryId.ts` reads the facts and makes the writes.
  */
-import { expectedDirectoryIdFileName, parseLogName } from "./fileNames.ts";
+import { parseLogName } from "./fileNames.ts";
 
 /** Recorded as the expected ID if the log directory went missing before it was assigned an ID. */
 export const unknownId = "unknown";
@@ -162,11 +162,6 @@ function decideFinalSnapshot(
   // knows which, so the final snapshot must not replace it.
   if (shutdown.isInNewestLog === undefined) return "checkNewestLog";
   return shutdown.isInNewestLog ? "load" : "skip";
-}
-
-/** Returns whether dataDir expects a log directory. `hasFile` tests for a file next to the snapshots. */
-export function isLogDirectoryExpected(hasFile: (name: string) => boolean): boolean {
-  return hasFile(expectedDirectoryIdFileName);
 }
 
 /** Returns whether the logs in `names` end before the recorded log. A backup checks this after its copy. */

@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { isLogDirectoryExpected } from "../../core/storage/logTrust.ts";
+import { isLogDirectoryExpected } from "../../core/storage/fileNames.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";

@@ -40,7 +40,8 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
   "Called only by the offline commands": {
     "storage/logReader.ts": ["classifyTailStrictly"],
     "storage/logDirectoryId.ts": ["readBackupFacts"],
-    "storage/logTrust.ts": ["isLogDirectoryExpected", "isRecordedLogMissing"],
+    "storage/fileNames.ts": ["isLogDirectoryExpected"],
+    "storage/logTrust.ts": ["isRecordedLogMissing"],
     "tree/dataTree.ts": ["findHighSequenceCounters"],
   },
   "Used only by a standalone server or `zabra observe`; the simulator runs only ensemble members": {
