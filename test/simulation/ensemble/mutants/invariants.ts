@@ -204,4 +204,22 @@ export const invariantMutants: Mutants = {
       },
     ],
   },
+  "general: a pending session close removes only one child of each parent": {
+    patches: [
+      {
+        file: "requests/writes/prepareCloseSession.ts",
+        before: "parent.childCount -= removedCount;",
+        after: "parent.childCount--;",
+      },
+    ],
+  },
+  "general: a failed multi leaves its pending ephemeral changes": {
+    patches: [
+      {
+        file: "requests/writes/outstandingChanges.ts",
+        before: "this.#pendingEphemerals.discardAfter(this.#appliedCount + this.#queue.length);",
+        after: "",
+      },
+    ],
+  },
 };

@@ -66,6 +66,16 @@ export class ReferenceTree {
     return [...this.#versions.keys()].filter((path) => this.get(path, zxid) !== null);
   }
 
+  /** Returns an independent tree that starts with the znodes as of transaction `zxid`. */
+  copy(zxid: bigint): ReferenceTree {
+    const tree = new ReferenceTree();
+    for (const path of this.#versions.keys()) {
+      const znode = this.get(path, zxid);
+      if (znode !== null) tree.#add(path, zxid, znode);
+    }
+    return tree;
+  }
+
   /** Returns every path that has ever existed. */
   listKnownPaths(): Iterable<string> {
     return this.#versions.keys();
@@ -101,9 +111,7 @@ export class ReferenceTree {
   }
 
   create(path: string, zxid: bigint, znode: Znode): void {
-    this.#put(path, zxid, znode);
-    if (znode.kind === "ephemeral")
-      this.#ephemerals.set(znode.owner, (this.#ephemerals.get(znode.owner) ?? new Set<string>()).add(path));
+    this.#add(path, zxid, znode);
     this.#emit(zxid, EventType.NodeCreated, path, znode);
     this.#updateParent(path, zxid, 1);
   }
@@ -138,6 +146,12 @@ export class ReferenceTree {
       this.#versions.get(change.path)?.pop();
       this.#changes.pop();
     }
+  }
+
+  #add(path: string, zxid: bigint, znode: Znode): void {
+    this.#put(path, zxid, znode);
+    if (znode.kind === "ephemeral")
+      this.#ephemerals.set(znode.owner, (this.#ephemerals.get(znode.owner) ?? new Set<string>()).add(path));
   }
 
   #updateParent(path: string, zxid: bigint, childDelta: 1 | -1): void {

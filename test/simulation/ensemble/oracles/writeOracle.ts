@@ -111,7 +111,8 @@ export function executeWrite(
 }
 
 /** Returns null if the request cannot be decoded. */
-function decodeOps({ type, body }: WriteRequest): readonly WriteOp[] | null {
+/** Returns the operations of a write, or null if it cannot be decoded. */
+export function decodeOps({ type, body }: WriteRequest): readonly WriteOp[] | null {
   try {
     const record = getRequestCodec(type)?.decode(body);
     return type === OpCode.multi ? (record as WriteOp[]) : [{ type, record } as WriteOp];

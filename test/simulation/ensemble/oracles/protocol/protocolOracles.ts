@@ -16,6 +16,7 @@ import { ElectionOracle } from "./electionOracle.ts";
 import { LeaderOracle } from "./leaderOracle.ts";
 import { Member } from "./member.ts";
 import { tapPackets } from "./packetTap.ts";
+import { PendingChangesOracle } from "./pendingChangesOracle.ts";
 import { SessionOracle } from "./sessionOracle.ts";
 import { TreeOracle } from "./treeOracle.ts";
 
@@ -30,6 +31,8 @@ interface MemberOracles {
   leader: LeaderOracle | null;
   /** The connection to the leader or observer master in the member's latest role. */
   connection: ConnectionOracle | null;
+  /** Null unless the member last served as a leader of the current release. */
+  pendingChanges: PendingChangesOracle | null;
 }
 
 /**
@@ -68,6 +71,7 @@ export class ProtocolOracles {
       deadlines: new DeadlineOracle(member),
       leader: null,
       connection: null,
+      pendingChanges: null,
     };
     this.#oraclesBySid.set(process.sid, oracles);
     let hasStarted = false;
@@ -80,6 +84,7 @@ export class ProtocolOracles {
       }
       handleInput(callback);
       oracles.tree.onStep();
+      if (process.core !== null) oracles.pendingChanges?.onStep();
     };
     const notify = process.notify.bind(process);
     process.notify = (sid, notification) => {
@@ -102,6 +107,8 @@ export class ProtocolOracles {
     process.startServing = (...args) => {
       const server = startServing(...args);
       oracles.deadlines.onServing();
+      const isCurrentLeader = member.isCurrentRelease && server.role.kind === "leader";
+      oracles.pendingChanges = isCurrentLeader ? new PendingChangesOracle(member, server) : null;
       return server;
     };
   }
@@ -173,7 +180,9 @@ export class ProtocolOracles {
 
   onProposed(sid: bigint, data: Uint8Array, request: WriteRequest): void {
     const oracles = this.#oraclesBySid.get(sid);
-    if (oracles !== undefined) this.sessions.onProposed(oracles.member, data, request);
+    if (oracles === undefined) return;
+    this.sessions.onProposed(oracles.member, data, request);
+    oracles.pendingChanges?.onProposed(data, request);
   }
 
   /** Call when a serving member applies a transaction, before the history learns of it. */
