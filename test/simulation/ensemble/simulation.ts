@@ -489,7 +489,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   sendToClient(connection: ClientConnection, bytes: Uint8Array | null): void {
     this.network.recordOutput?.(`reply ${connection.sessionId}`, bytes);
-    if (bytes !== null) this.#protocolOracles.sessions.onOutput(connection, bytes);
+    if (bytes !== null) this.#protocolOracles.onOutput(connection, bytes);
     const session = connection.transport;
     if (session instanceof ClientSession)
       this.time.scheduleSync(clientDelayMs, () => session.receive(connection, bytes));

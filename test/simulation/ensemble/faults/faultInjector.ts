@@ -17,6 +17,7 @@ import {
   crashDuringCatchUp,
   crashLeaderBeforeSync,
   deposeLeader,
+  expireDuringResume,
   floodIsolatedLeader,
   injectFaultIntoBareMajority,
   interruptWrites,
@@ -419,7 +420,10 @@ export class FaultInjector {
     };
   }
 
-  /** Partitions or pauses a client for a duration that may be shorter or longer than its session timeout. */
+  /**
+   * Partitions or pauses a client for a duration that may be shorter or longer than its session timeout.
+   * Sometimes, another client's session also expires during a resume.
+   */
   #disruptClient(mode: "both" | "up" | "down" | "pause"): void {
     const cluster = this.#cluster;
     const { session } = this.#clients[cluster.random.nextInt(this.#clients.length)];
@@ -429,6 +433,8 @@ export class FaultInjector {
     if (mode === "both" || mode === "up") session.uplink.block(durationMs);
     if (mode === "both" || mode === "down") session.downlink.block(durationMs);
     cluster.schedule(durationMs, () => undefined);
+    const otherClient = this.#clients.find((client) => client.session !== session);
+    if (otherClient !== undefined && cluster.random.chance(0.4)) expireDuringResume(cluster, otherClient);
   }
 
   #createMembershipFaults(): FaultGroup {

@@ -265,6 +265,26 @@ export function interruptWrites(
   });
 }
 
+/**
+ * Lets a session expire while the leader waits for a quorum to confirm its resume. The client is paused,
+ * because another attempt would restart the timeout. The confirmation arrives before the close is committed.
+ */
+export function expireDuringResume(cluster: Cluster, client: SimulatedClient): void {
+  const { session } = client;
+  const { minSessionTimeoutMs, tickTimeMs } = cluster.settings.server;
+  const leaderSid = cluster.getLeaderSid();
+  // An expiry is rounded up to the next tick.
+  const durationMs = minSessionTimeoutMs + tickTimeMs + clientStepMs;
+  session.replace(minSessionTimeoutMs, leaderSid);
+  // A local session needs no confirmation, so upgrade it.
+  cluster.schedule(clientStepMs, () => client.repeat("ephemeral", 1));
+  cluster.schedule(2 * clientStepMs, () => {
+    cluster.partition(cluster.getSidsExcept(leaderSid), [leaderSid], durationMs);
+    session.reconnect(0, leaderSid);
+    cluster.schedule(1, () => session.pause(durationMs));
+  });
+}
+
 /** Slows down all disks, so that the conflicting writes and closes of all clients are pending together. */
 export function overlapWrites(cluster: Cluster, clients: readonly SimulatedClient[]): void {
   const slowedSids = cluster.sids.filter((sid) => !cluster.slowDiskSids.has(sid));

@@ -222,4 +222,22 @@ export const invariantMutants: Mutants = {
       },
     ],
   },
+  "general: a resume reports an expiry before the close is committed": {
+    patches: [
+      {
+        file: "requests/pipeline/sessionValidation.ts",
+        before: "zxid <= lastProcessedZxid && !isClosePending",
+        after: "zxid <= lastProcessedZxid",
+      },
+    ],
+  },
+  "general: a lease ends at the later of its two bounds": {
+    patches: [
+      {
+        file: "requests/clients/sessionLeases.ts",
+        before: "Math.min(currentExpiryMs,",
+        after: "Math.max(currentExpiryMs,",
+      },
+    ],
+  },
 };

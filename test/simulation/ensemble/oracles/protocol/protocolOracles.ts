@@ -1,5 +1,6 @@
 import { Notification, PeerState } from "../../../../../protocol/records/election.ts";
 import { PacketType } from "../../../../../protocol/records/quorum.ts";
+import type { ClientConnection } from "../../../../../src/core/requests/clients/clientConnection.ts";
 import type { DiskStorage } from "../../../../../src/core/storage/diskStorage.ts";
 import type { QuorumPeer } from "../../../../../src/core/zab/peer/quorumPeer.ts";
 import type { Cluster } from "../../cluster.ts";
@@ -14,9 +15,11 @@ import { DeadlineOracle } from "./deadlineOracle.ts";
 import { DurabilityOracle } from "./durabilityOracle.ts";
 import { ElectionOracle } from "./electionOracle.ts";
 import { LeaderOracle } from "./leaderOracle.ts";
+import { LeaseOracle } from "./leaseOracle.ts";
 import { Member } from "./member.ts";
 import { tapPackets } from "./packetTap.ts";
 import { PendingChangesOracle } from "./pendingChangesOracle.ts";
+import { checkResumeDecisions } from "./resumeOracle.ts";
 import { SessionOracle } from "./sessionOracle.ts";
 import { TreeOracle } from "./treeOracle.ts";
 
@@ -27,6 +30,8 @@ interface MemberOracles {
   readonly durability: DurabilityOracle;
   readonly tree: TreeOracle;
   readonly deadlines: DeadlineOracle;
+  /** Null in the previous release. */
+  readonly leases: LeaseOracle | null;
   /** Null unless the member won its last election. */
   leader: LeaderOracle | null;
   /** The connection to the leader or observer master in the member's latest role. */
@@ -46,6 +51,7 @@ export class ProtocolOracles {
   readonly #faultModel: FaultModel;
   readonly #oraclesBySid = new Map<bigint, MemberOracles>();
   readonly #connectionBySocket = new WeakMap<SimulatedSocket, ConnectionOracle>();
+  readonly #oraclesByClient = new WeakMap<ClientConnection, MemberOracles>();
 
   constructor(cluster: Cluster, history: History, faultModel: FaultModel) {
     this.#cluster = cluster;
@@ -69,6 +75,7 @@ export class ProtocolOracles {
       durability: new DurabilityOracle(member, (epoch) => checkCurrentEpoch(oracles, epoch)),
       tree: new TreeOracle(member),
       deadlines: new DeadlineOracle(member),
+      leases: member.isCurrentRelease ? new LeaseOracle(member) : null,
       leader: null,
       connection: null,
       pendingChanges: null,
@@ -84,6 +91,7 @@ export class ProtocolOracles {
       }
       handleInput(callback);
       oracles.tree.onStep();
+      oracles.leases?.onStep();
       if (process.core !== null) oracles.pendingChanges?.onStep();
     };
     const notify = process.notify.bind(process);
@@ -98,6 +106,7 @@ export class ProtocolOracles {
     };
     const handleFrame = process.handleFrame.bind(process);
     process.handleFrame = (connection, frame) => {
+      if (connection.phase === "new") this.#oraclesByClient.set(connection, oracles);
       const deliver = (): void =>
         oracles.deadlines.onFrame(connection, frame, () => handleFrame(connection, frame));
       if (connection.phase === "new") this.sessions.onConnectRequest(member, connection, frame, deliver);
@@ -107,8 +116,10 @@ export class ProtocolOracles {
     process.startServing = (...args) => {
       const server = startServing(...args);
       oracles.deadlines.onServing();
+      oracles.leases?.bounds.onServing(server);
       const isCurrentLeader = member.isCurrentRelease && server.role.kind === "leader";
       oracles.pendingChanges = isCurrentLeader ? new PendingChangesOracle(member, server) : null;
+      if (isCurrentLeader) checkResumeDecisions(member, server);
       return server;
     };
   }
@@ -138,6 +149,13 @@ export class ProtocolOracles {
         );
       if (connection === undefined) deliver();
       else oracles.deadlines.onLearnerPacket(handler, packet, deliver);
+      if (socket.peer !== null)
+        oracles.leases?.bounds.onReceivedFromLearner(socket.peer.owner.sid, packet.type);
+    };
+    const handleLeaderPacket = peer.handleLeaderPacket.bind(peer);
+    peer.handleLeaderPacket = (learner, packet) => {
+      oracles.leases?.bounds.onReceivedFromMaster(packet.type);
+      handleLeaderPacket(learner, packet);
     };
   }
 
@@ -157,6 +175,7 @@ export class ProtocolOracles {
       learner.connection = connection;
       connection.onLearnerPacket(type, zxid, data);
       if (type === PacketType.PING) learner.deadlines.onPingSent(data);
+      learner.leases?.bounds.onSentToMaster(type, data);
     });
     tapPackets(masterSocket, (type, zxid, data) => connection.onMasterPacket(type, zxid, data));
   }
@@ -176,6 +195,12 @@ export class ProtocolOracles {
     // The process of the previous release has no such shutdown.
     if (oracles?.member.isCurrentRelease !== true) return;
     await oracles.durability.checkFailure(error, () => oracles.member.process.closeAfterFailure());
+  }
+
+  /** Observes the bytes that a server sends to a client. */
+  onOutput(connection: ClientConnection, bytes: Uint8Array): void {
+    this.sessions.onOutput(connection, bytes);
+    this.#oraclesByClient.get(connection)?.leases?.onOutput(connection);
   }
 
   onProposed(sid: bigint, data: Uint8Array, request: WriteRequest): void {

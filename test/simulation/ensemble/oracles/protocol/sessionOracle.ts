@@ -16,11 +16,18 @@ const minConnectResponseBytes = 40;
 /** The time that a commit can take without faults. */
 const maxCommitMs = 500;
 
+interface Handshake {
+  readonly member: Member;
+  readonly request: ConnectRequest;
+  /** Whether the session was global and live when the request arrived. */
+  readonly wasLive: boolean;
+}
+
 /** Checks the handshakes of all members, the owner of each session, and how late sessions expire. */
 export class SessionOracle {
   readonly #cluster: Cluster;
   readonly #history: History;
-  readonly #handshakes = new WeakMap<object, { readonly member: Member; readonly request: ConnectRequest }>();
+  readonly #handshakes = new WeakMap<object, Handshake>();
   readonly #passwordById = new Map<bigint, string>();
   readonly #timeoutMsById = new Map<bigint, number>();
   /** The shortest timeout with which a client has tried to resume each session. */
@@ -47,7 +54,7 @@ export class SessionOracle {
     const { sessionId, lastZxidSeen } = request;
     const isAhead = lastZxidSeen > (member.process.core?.lastProcessedZxid ?? lastZxidSeen);
     if (isAhead) member.recordCase("clients ahead of their server");
-    this.#handshakes.set(connection, { member, request });
+    this.#handshakes.set(connection, { member, request, wasLive: this.#history.liveSessions.has(sessionId) });
     const timeoutMs = Math.max(request.timeOut, this.#cluster.settings.server.minSessionTimeoutMs);
     if (timeoutMs < this.#getMinTimeoutMs(sessionId)) {
       this.#minTimeoutMsById.set(sessionId, timeoutMs);
@@ -121,8 +128,19 @@ export class SessionOracle {
     if (reader.readInt() + 4 < minConnectResponseBytes) return;
     const response = ConnectResponse.read(reader);
     const { member, request } = handshake;
-    const problem = response.timeOut > 0 ? this.#findHandshakeProblem(request, response) : null;
+    if (response.timeOut <= 0) return this.#checkRejection(handshake);
+    const problem = this.#findHandshakeProblem(request, response);
     if (problem !== null) member.report(`accepted session ${toHex(response.sessionId)} ${problem}`);
+  }
+
+  /** A rejection tells a client with the right password that its session has expired. */
+  #checkRejection({ member, request: { sessionId, passwd }, wasLive }: Handshake): void {
+    if (!wasLive || !this.#history.liveSessions.has(sessionId) || !member.isCurrentRelease) return;
+    if (formatPassword(passwd) !== this.#passwordById.get(sessionId)) return;
+    // An election ends a local session, and a read-only server may not know that its upgrade was committed.
+    const isReadOnly = member.process.core?.role.kind === "readOnly";
+    if (isReadOnly && this.#cluster.settings.server.localSessionsEnabled) return;
+    member.reportDataLoss(`told a client that the live session ${toHex(sessionId)} had expired`);
   }
 
   #findHandshakeProblem(request: ConnectRequest, response: ConnectResponse): string | null {
