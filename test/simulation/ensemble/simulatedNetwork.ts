@@ -101,6 +101,12 @@ export class SimulatedNetwork {
     return this.#partitionedLinks.size > 0;
   }
 
+  /** Whether any link is partitioned, slow or lossy. */
+  get hasFaults(): boolean {
+    const isSlow = this.#extraDelayMsByLink.size > 0 || this.maxExtraDelayMs > 0;
+    return this.hasPartitions || isSlow || this.lossRate > 0;
+  }
+
   isPartitioned(from: bigint, to: bigint): boolean {
     return this.#partitionedLinks.size > 0 && this.#partitionedLinks.has(`${from}>${to}`);
   }

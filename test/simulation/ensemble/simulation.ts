@@ -14,6 +14,7 @@ import { ReconfigInjector } from "./faults/membershipChanges.ts";
 import { growByRollingRestart } from "./faults/staticGrowth.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { BoundsChecker } from "./oracles/bounds.ts";
+import { ElectionDeadline } from "./oracles/electionDeadline.ts";
 import { FaultModel } from "./oracles/faultModel.ts";
 import { History, type Proposal } from "./oracles/history.ts";
 import { LivenessCheck } from "./oracles/liveness.ts";
@@ -120,6 +121,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   readonly #faultModel: FaultModel;
   readonly #storageOracle: StorageOracle;
   readonly #protocolOracles: ProtocolOracles;
+  readonly #electionDeadline: ElectionDeadline;
   readonly #dataFaults: DataFaultInjector;
   readonly #faultInjector: FaultInjector;
   readonly #workloads: readonly Workload[];
@@ -186,6 +188,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     this.#faultModel = new FaultModel(cluster);
     this.#storageOracle = new StorageOracle(cluster, this.history, this.#faultModel);
     this.#protocolOracles = new ProtocolOracles(cluster, this.history, this.#faultModel);
+    this.#electionDeadline = new ElectionDeadline(cluster);
     this.#dataFaults = new DataFaultInjector(cluster, this.#faultModel);
 
     this.#workloads = (options.workloads ?? mutant?.workloads ?? swarm.workloads)
@@ -407,6 +410,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     while (this.time.nowMs < deadlineMs && !this.#isFinished && !isDone()) {
       await this.time.runUntil(Math.min(deadlineMs, this.time.nowMs + 100));
       await this.#storageOracle.checkSnapshots();
+      this.#electionDeadline.check();
     }
   }
 

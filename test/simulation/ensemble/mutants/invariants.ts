@@ -7,6 +7,11 @@ export const invariantMutants: Mutants = {
       { file: "zab/leader/epochAgreement.ts", before: "acceptedEpoch + 1);", after: "acceptedEpoch);" },
     ],
   },
+  "general: a member that may lack writes takes every vote for a repeat": {
+    patches: [
+      { file: "zab/election/staleVotes.ts", before: "firstVote ??= vote;", after: "firstVote = vote;" },
+    ],
+  },
   "general: a repeated ACKEPOCH counts toward the quorum": {
     patches: [
       {

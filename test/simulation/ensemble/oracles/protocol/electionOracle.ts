@@ -240,15 +240,15 @@ function isSameVote(a: Vote, b: Vote): boolean {
   return isSameCandidate && a.electionEpoch === b.electionEpoch;
 }
 
-function isBetter(a: Vote, b: Vote): boolean {
+export function isBetter(a: Vote, b: Vote): boolean {
   if (a.peerEpoch === b.peerEpoch && a.zxid === b.zxid) return a.leader > b.leader;
   return isAhead(toPosition(a), toPosition(b));
 }
 
-function formatVote(vote: Vote): string {
+export function formatVote(vote: Vote): string {
   return `server ${vote.leader} (${formatPosition(toPosition(vote))}, round ${vote.electionEpoch})`;
 }
 
-function isPreVote({ version }: Notification): boolean {
+export function isPreVote({ version }: Notification): boolean {
   return version === VoteVersion.preVoteRequest || version === VoteVersion.preVoteReply;
 }

@@ -18,6 +18,7 @@ import { LeaderOracle } from "./leaderOracle.ts";
 import { LeaseOracle } from "./leaseOracle.ts";
 import { Member } from "./member.ts";
 import { tapPackets } from "./packetTap.ts";
+import { ParticipationOracle } from "./participationOracle.ts";
 import { PendingChangesOracle } from "./pendingChangesOracle.ts";
 import { checkResumeDecisions } from "./resumeOracle.ts";
 import { SessionOracle } from "./sessionOracle.ts";
@@ -27,6 +28,7 @@ import { TreeOracle } from "./treeOracle.ts";
 interface MemberOracles {
   readonly member: Member;
   readonly election: ElectionOracle;
+  readonly participation: ParticipationOracle;
   readonly durability: DurabilityOracle;
   readonly tree: TreeOracle;
   readonly deadlines: DeadlineOracle;
@@ -72,6 +74,7 @@ export class ProtocolOracles {
     const oracles: MemberOracles = {
       member,
       election: new ElectionOracle(member),
+      participation: new ParticipationOracle(member),
       durability: new DurabilityOracle(member, (epoch) => checkCurrentEpoch(oracles, epoch)),
       tree: new TreeOracle(member),
       deadlines: new DeadlineOracle(member),
@@ -97,12 +100,15 @@ export class ProtocolOracles {
     const notify = process.notify.bind(process);
     process.notify = (sid, notification) => {
       oracles.election.onSent(sid, notification);
+      oracles.participation.onSent(sid, notification);
       notify(sid, notification);
     };
     const receiveNotification = process.receiveNotification.bind(process);
     process.receiveNotification = (sid, bytes) => {
-      if (hasStarted) oracles.election.onReceived(sid, Notification.decode(bytes));
-      receiveNotification(sid, bytes);
+      if (!hasStarted) return receiveNotification(sid, bytes);
+      const notification = Notification.decode(bytes);
+      oracles.election.onReceived(sid, notification);
+      oracles.participation.onReceived(sid, notification, () => receiveNotification(sid, bytes));
     };
     const handleFrame = process.handleFrame.bind(process);
     process.handleFrame = (connection, frame) => {
@@ -128,6 +134,7 @@ export class ProtocolOracles {
     const onElected = peer.onElected.bind(peer);
     peer.onElected = (state, vote) => {
       oracles.election.onElected(vote);
+      oracles.participation.reset();
       oracles.connection = null;
       onElected(state, vote);
       oracles.leader = state === PeerState.LEADING ? new LeaderOracle(oracles.member) : null;
