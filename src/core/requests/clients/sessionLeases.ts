@@ -150,6 +150,16 @@ export class SessionLeases {
     return (mayHoldLock || this.#needsLease(connection, session)) && !this.#isLeaseFresh(connection, session);
   }
 
+  /**
+   * Called before the reply to a write is queued. If the write has created the session's first ephemeral
+   * znode, this cancels a flush that was scheduled without a lease, so that the reply is checked.
+   */
+  onWriteApplied(connection: ClientConnection): void {
+    const { flushing, mayHoldLock, session } = connection;
+    if (flushing && !mayHoldLock && session !== null && this.#needsLease(connection, session))
+      connection.flushing = false;
+  }
+
   /** Called when a request starts waiting for the leader, so that the lease is fresh for its reply. */
   onRequestWaiting(connection: ClientConnection): void {
     const { session, mayHoldLock } = connection;

@@ -121,6 +121,7 @@ export class Committer {
     assert(connection.peek() === proposal, "write committed out of order within its session");
     const { waitingCount } = connection;
     connection.dequeue();
+    this.#server.leases.onWriteApplied(connection);
     this.#reply(proposal, connection);
     if (connection.stale) return;
     if (proposal.requestType === OpCode.closeSession)

@@ -27,7 +27,11 @@ const createOp = (path: string, isEphemeral: boolean): TxnOp => ({
 
 /** Sets up a learner with one client. The test acts as the leader. */
 function setUpLearner({ supportsLease = true, ownsZnode: hasEphemeralNode = true } = {}) {
-  const leader = { forwardRequest: () => undefined, revalidate: () => undefined };
+  const cxids: number[] = [];
+  const leader = {
+    forwardRequest: (...args: unknown[]) => void cxids.push(args[1] as number),
+    revalidate: () => undefined,
+  };
   const harness = new CoreHarness({ role: { kind: "learner", leader } });
   const leaseRequests: Touch[][] = [];
   const renewer = new LeaseRenewer(harness.server, (type, _zxid, data) => {
@@ -51,7 +55,7 @@ function setUpLearner({ supportsLease = true, ownsZnode: hasEphemeralNode = true
   commit(client.connection.sessionId, { type: OpCode.createSession, record: { timeOut: timeoutMs } });
   if (hasEphemeralNode) commit(client.sessionId, createOp("/lock", true));
   else client.getConnectResponse();
-  return { harness, renewer, requests: leaseRequests, client, commit, respond: respondToRenewal };
+  return { harness, renewer, requests: leaseRequests, client, cxids, commit, respond: respondToRenewal };
 }
 
 /**
@@ -296,6 +300,30 @@ describe("session lease handling on a learner", () => {
     harness.advance(2000);
     respondToRenewal();
     expect([client.isClosed, client.takeReceived().length]).to.deep.equal([false, 1]);
+  });
+
+  it("holds the reply to the first ephemeral znode if it is committed together with an earlier write", () => {
+    const { harness, client, cxids, renewer, respond } = setUpLearner({ ownsZnode: false });
+    cxids.length = 0;
+    const writes = [createOp("/earlier", false), createOp("/lock", true)];
+    client.send(OpCode.create, { path: "/earlier", data: null, acl: openAcl, flags: CreateMode.PERSISTENT });
+    client.send(OpCode.create, { path: "/lock", data: null, acl: openAcl, flags: CreateMode.EPHEMERAL });
+    harness.advance(6000);
+    for (const [i, op] of writes.entries()) {
+      const header = {
+        clientId: client.sessionId,
+        cxid: cxids[i],
+        zxid: BigInt(2 + i),
+        time: 5n,
+        type: op.type,
+      };
+      harness.server.asLearner.writes.onCommit({ header, op, digest: null });
+    }
+    harness.pump();
+    expect(client.takeReceived()).to.deep.equal([]);
+    renewer.tick();
+    respond();
+    expect(client.takeReceived()).to.have.length(2);
   });
 
   it("renews the lease through PING and sync if the leader does not support LEASE", () => {
