@@ -150,14 +150,10 @@ export class SessionLeases {
     return (mayHoldLock || this.#needsLease(connection, session)) && !this.#isLeaseFresh(connection, session);
   }
 
-  /**
-   * Called before the reply to a write is queued. If the write has created the session's first ephemeral
-   * znode, this cancels a flush that was scheduled without a lease, so that the reply is checked.
-   */
-  onWriteApplied(connection: ClientConnection): void {
+  /** Returns whether the session needs a lease, but did not when its flush was scheduled. */
+  hasUncheckedFlush(connection: ClientConnection): boolean {
     const { flushing, mayHoldLock, session } = connection;
-    if (flushing && !mayHoldLock && session !== null && this.#needsLease(connection, session))
-      connection.flushing = false;
+    return flushing && !mayHoldLock && session !== null && this.#needsLease(connection, session);
   }
 
   /** Called when a request starts waiting for the leader, so that the lease is fresh for its reply. */

@@ -62,6 +62,7 @@ export class Committer {
     this.#server.prep.changes.markApplied(proposal.changeCount);
     if (isDigestDue(zxid))
       this.#server.digestLog.offer(zxid, this.#server.tree.getDigest(), txnDigestVersion);
+    if (canCreateEphemeral(op)) this.#checkScheduledFlush(proposal.clientId);
     const closedConnection = this.#applyToSessions(proposal);
     if (connection !== null) this.#completeRequest(proposal, connection);
     if (closedConnection !== null && closedConnection !== connection)
@@ -82,6 +83,19 @@ export class Committer {
     if (connection === null || connection === proposal.connection) return;
     if (connection.isOutputHeld || (connection.flushing && leases.isStale(connection)))
       connections.close(connection, DisconnectReason.sessionClosed);
+  }
+
+  /**
+   * Schedules a flush again if the session has just gained its first ephemeral znode. Otherwise, the output
+   * that reveals the znode would join a flush that no lease covers. The session may have reconnected since it
+   * sent the write.
+   */
+  #checkScheduledFlush(sessionId: bigint): void {
+    const { sessions, leases, replies } = this.#server;
+    const connection = sessions.get(sessionId)?.connection ?? null;
+    if (connection === null || !leases.hasUncheckedFlush(connection)) return;
+    connection.flushing = false;
+    replies.scheduleFlush(connection);
   }
 
   /**
@@ -121,7 +135,6 @@ export class Committer {
     assert(connection.peek() === proposal, "write committed out of order within its session");
     const { waitingCount } = connection;
     connection.dequeue();
-    this.#server.leases.onWriteApplied(connection);
     this.#reply(proposal, connection);
     if (connection.stale) return;
     if (proposal.requestType === OpCode.closeSession)
@@ -164,6 +177,11 @@ export class Committer {
 function getReplyError({ op, requestType, localError }: Proposal): number {
   if (localError !== 0 && (op.type === OpCode.error || requestType !== OpCode.multi)) return localError;
   return op.type === OpCode.error ? op.record.err : ErrorCode.OK;
+}
+
+function canCreateEphemeral(op: TxnOp): boolean {
+  if (op.type === OpCode.create || op.type === OpCode.create2) return op.record.ephemeral;
+  return op.type === OpCode.multi;
 }
 
 /** Returns whether any operation in a multi failed with this error. */

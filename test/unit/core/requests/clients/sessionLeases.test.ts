@@ -326,6 +326,17 @@ describe("session lease handling on a learner", () => {
     expect(client.takeReceived()).to.have.length(2);
   });
 
+  for (const type of [OpCode.create, OpCode.create2, OpCode.multi])
+    it(`holds scheduled output when operation ${type} of an earlier connection creates the first ephemeral znode`, () => {
+      const { harness, client, commit } = setUpLearner({ ownsZnode: false });
+      harness.advance(6000);
+      client.connection.out.writeInt(0);
+      harness.server.replies.scheduleFlush(client.connection);
+      const op = createOp("/lock", true);
+      commit(client.sessionId, { type, record: type === OpCode.multi ? [op] : op.record } as TxnOp);
+      expect([client.connection.isOutputHeld, client.connection.out.length]).to.deep.equal([true, 4]);
+    });
+
   it("renews the lease through PING and sync if the leader does not support LEASE", () => {
     const {
       harness,
