@@ -97,7 +97,7 @@ export class ReplySender {
   }
 
   /**
-   * Asks the I/O layer to flush the connection, unless a flush is already scheduled. The flush is postponed
+   * Asks the I/O layer to flush the connection, at most once per event-loop iteration. The flush is postponed
    * while the session's lease needs renewal, and between two roles.
    */
   scheduleFlush(connection: ClientConnection): void {

@@ -150,10 +150,12 @@ export class SessionLeases {
     return (mayHoldLock || this.#needsLease(connection, session)) && !this.#isLeaseFresh(connection, session);
   }
 
-  /** Returns whether the session needs a lease, but did not when its flush was scheduled. */
-  hasUncheckedFlush(connection: ClientConnection): boolean {
-    const { flushing, mayHoldLock, session } = connection;
-    return flushing && !mayHoldLock && session !== null && this.#needsLease(connection, session);
+  /**
+   * Called when a session may have gained its first ephemeral znode. A flush that was scheduled before needed
+   * no lease, but output that reveals the znode would join it, so it is canceled unless the lease is fresh.
+   */
+  checkScheduledFlush(connection: ClientConnection): void {
+    if (connection.flushing && !connection.mayHoldLock) connection.flushing = this.canFlush(connection);
   }
 
   /** Called when a request starts waiting for the leader, so that the lease is fresh for its reply. */

@@ -85,17 +85,10 @@ export class Committer {
       connections.close(connection, DisconnectReason.sessionClosed);
   }
 
-  /**
-   * Schedules a flush again if the session has just gained its first ephemeral znode. Otherwise, the output
-   * that reveals the znode would join a flush that no lease covers. The session may have reconnected since it
-   * sent the write.
-   */
+  /** Uses the session's current connection, because the client may have reconnected since its write. */
   #checkScheduledFlush(sessionId: bigint): void {
-    const { sessions, leases, replies } = this.#server;
-    const connection = sessions.get(sessionId)?.connection ?? null;
-    if (connection === null || !leases.hasUncheckedFlush(connection)) return;
-    connection.flushing = false;
-    replies.scheduleFlush(connection);
+    const connection = this.#server.sessions.get(sessionId)?.connection ?? null;
+    if (connection !== null) this.#server.leases.checkScheduledFlush(connection);
   }
 
   /**

@@ -337,6 +337,18 @@ describe("session lease handling on a learner", () => {
       expect([client.connection.isOutputHeld, client.connection.out.length]).to.deep.equal([true, 4]);
     });
 
+  it("keeps the scheduled flush if the lease is fresh when the first ephemeral znode is created", () => {
+    const { harness, client, commit } = setUpLearner({ ownsZnode: false });
+    const { connection } = client;
+    connection.out.writeInt(0);
+    harness.server.replies.scheduleFlush(connection);
+    let flushCount = 0;
+    harness.server.replies.scheduleFlush = () => void flushCount++;
+    harness.pump = () => undefined;
+    commit(client.sessionId, createOp("/lock", true));
+    expect([connection.flushing, connection.mayHoldLock, flushCount]).to.deep.equal([true, true, 0]);
+  });
+
   it("renews the lease through PING and sync if the leader does not support LEASE", () => {
     const {
       harness,
