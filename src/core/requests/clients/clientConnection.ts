@@ -154,7 +154,7 @@ export class ClientConnection implements Watcher, Expirable {
    * the identities they arrived with.
    */
   authIds: readonly AuthId[];
-  /** True from the call to `Effects.flush` until the I/O layer has written `out`. */
+  /** True from the call to `Effects.flush` until `out` is written, or the core cancels the flush. */
   flushing = false;
   /** Number of requests that have been read but not yet replied to. */
   outstandingCount = 0;
