@@ -250,7 +250,10 @@ describe("the client trust store", () => {
 
   it("verifies full chains without the call that leaks issuers before Node 24", async function () {
     await start(securePort);
-    if (Number.parseInt(process.versions.node) >= 24) return this.skip();
+    if (Number.parseInt(process.versions.node) >= 24) {
+      process.stdout.write("skipped: the call leaks issuers only before Node 24\n");
+      return this.skip();
+    }
     const issuer = createCertificate({ name: "issuer", isCa: true, issuer: clientCa });
     const original: unknown = Reflect.get(TLSSocket.prototype, "getPeerX509Certificate");
     Reflect.set(TLSSocket.prototype, "getPeerX509Certificate", undefined);
