@@ -47,16 +47,14 @@ export const leaseSupport = Uint8Array.of(1);
 export interface PingData {
   /** The silence after which the leader may be replaced (zabra.leaderTimeoutMs), or 0 for syncLimit. */
   readonly leaderTimeoutMs: number;
-  /** Sessions with ephemeral znodes that have moved from the recipient to another server. */
-  readonly movedSessionIds: readonly bigint[];
 }
 
-export function encodePingData({ leaderTimeoutMs, movedSessionIds }: PingData): Uint8Array {
-  const writer = new JuteWriter(leaseSupport.length + 8 + 8 * movedSessionIds.length);
+export function encodePingData({ leaderTimeoutMs }: PingData): Uint8Array {
+  const writer = new JuteWriter(leaseSupport.length + 8);
   writer.writeBytes(leaseSupport);
   writer.writeInt(leaderTimeoutMs);
-  writer.writeInt(movedSessionIds.length);
-  for (const sessionId of movedSessionIds) writer.writeLong(sessionId);
+  // Zabra 0.2.0 expects a list of sessions to disconnect.
+  writer.writeInt(0);
   return writer.view();
 }
 
@@ -68,11 +66,7 @@ export function decodePingData(data: Uint8Array | null): PingData | null {
   pingReader.resetWithin(data);
   if (!pingReader.skip(leaseSupport)) return null;
   // The first release with leases sends nothing more.
-  if (pingReader.remaining === 0) return { leaderTimeoutMs: 0, movedSessionIds: [] };
-  const leaderTimeoutMs = pingReader.readInt();
-  const movedSessionIds: bigint[] = [];
-  for (let count = pingReader.readInt(); count > 0; count--) movedSessionIds.push(pingReader.readLong());
-  return { leaderTimeoutMs, movedSessionIds };
+  return { leaderTimeoutMs: pingReader.remaining === 0 ? 0 : pingReader.readInt() };
 }
 
 // ---- REVALIDATE ---------------------------------------------------------------------------------

@@ -40,19 +40,6 @@ describe("session lease enforcement", function () {
     contender.close();
   });
 
-  for (const role of ["leader", "follower"])
-    it(`disconnects a lock holder on a ${role} when a connection attempt elsewhere takes its session`, async () => {
-      await using ensemble = await startTestServer({ servers: 3, config });
-      const [server] = ensemble.servers.filter(({ isLeader }) => isLeader === (role === "leader"));
-      const [otherServer] = ensemble.servers.filter((candidate) => candidate !== server);
-      const lockHolder = await connect(server, 60_000);
-      expect(await lockHolder.request(1, OpCode.create, lockRequest)).to.include({ err: 0 });
-      const attempt = await RawClient.open(Number(otherServer.connectString.split(":").at(-1)));
-      expect(await attempt.connect(60_000, lockHolder.sessionId, lockHolder.password)).to.equal(true);
-      attempt.close();
-      expect(await lockHolder.next()).to.equal(null);
-    });
-
   it("keeps a lock holder connected while all disks stall for a full session timeout", async () => {
     await using ensemble = await startTestServer({ servers: 3, config });
     const [follower, otherFollower] = ensemble.servers.filter(({ isLeader }) => !isLeader);

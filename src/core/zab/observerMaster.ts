@@ -216,14 +216,7 @@ export class ObserverMaster {
     if (nowMs < this.#nextPingMs || this.#isStopped) return;
     this.#nextPingMs = nowMs + this.#options.tickTimeMs / 2;
     this.learners.tick();
-    this.pingObservers([]);
-  }
-
-  /** Sends a PING to each observer. See `PingData.movedSessionIds`. */
-  pingObservers(movedSessionIds: readonly bigint[]): void {
-    const data = this.#follower.supportsLease()
-      ? encodePingData({ leaderTimeoutMs: 0, movedSessionIds })
-      : null;
+    const data = this.#follower.supportsLease() ? encodePingData({ leaderTimeoutMs: 0 }) : null;
     for (const learner of this.learners)
       if (learner.isForwarding) this.learners.send(learner, PacketType.PING, this.#lastForwardedZxid, data);
   }
@@ -347,8 +340,9 @@ export class ObserverMaster {
     if (type === OpCode.createSession) this.#sessionOwners.recordCreate(sessionId, learner);
     // Drop requests for a session that has moved. DIFFERS: ZooKeeper forwards them, and the leader cannot
     // distinguish them from the client's newer requests. A stale sync is still forwarded, because it changes
-    // nothing and the observer expects a response.
-    if (type !== OpCode.sync && !this.#sessionOwners.canSubmit(sessionId, learner)) {
+    // nothing and the observer expects a response. So is a closeSession, which any connection may send.
+    const needsOwner = type !== OpCode.sync && type !== OpCode.closeSession;
+    if (needsOwner && !this.#sessionOwners.canSubmit(sessionId, learner)) {
       const message = `stale request for session ${formatHex(sessionId)}, which has moved away from server ${learner.sid}`;
       // Disconnect an Apache ZooKeeper observer, because it would block all later writes while waiting for
       // the dropped write to commit.

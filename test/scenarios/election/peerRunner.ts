@@ -106,7 +106,13 @@ export class PeerRunner {
   async #executeServerCommand(verb: string, target: string, args: readonly string[]): Promise<void> {
     switch (verb) {
       case "connect":
-        return this.#clients.connect(target, this.#getProcess(BigInt(args[0])));
+        return this.#clients.connect(
+          target,
+          this.#getProcess(BigInt(args[0])),
+          parseFields(args.slice(1), ["session", "timeout"]),
+        );
+      case "close-session":
+        return this.#clients.closeSession(target);
       case "create":
         return this.#clients.create(
           target,

@@ -87,7 +87,7 @@ export class RecordedProcess extends SimulatedProcess {
     super.handleInput(callback);
     if (this.peer === null) return;
     if (this.peer.state === PeerState.LEADING && (this.data?.timeouts.size ?? 0) < sessionCount)
-      this.#deps.transcript.add("state", this.sid, "has expired the session");
+      this.#deps.transcript.add("state", this.sid, "has ended the session");
     if (this.peer.config.text !== this.#config.text)
       this.#deps.transcript.add("state", this.sid, `has members ${formatMembers(this.peer.config)}`);
     this.#config = this.peer.config;

@@ -9,6 +9,7 @@ import {
   type ConnectFields,
 } from "../../harness/coreFrames.ts";
 import type { VirtualTime } from "../../simulation/ensemble/virtualTime.ts";
+import type { Fields } from "./notation.ts";
 import type { RecordedProcess } from "./recordedProcess.ts";
 import type { Transcript } from "./transcript.ts";
 
@@ -35,26 +36,40 @@ export class ScriptedClients {
     this.#transcript = transcript;
   }
 
-  /** Opens a session, or resumes the client's session without closing its previous connection. */
-  connect(name: string, process: RecordedProcess): void {
+  /**
+   * Opens a session, or resumes the client's session without closing its previous connection. The field
+   * `session` names another client, whose session is resumed.
+   */
+  connect(name: string, process: RecordedProcess, fields: Fields): void {
     process.handleInput(() => {
       const remote = { remoteAddress: "10.1.0.1", remotePort: 1, secure: false, authIds: [] };
       const connection = process.core?.accept(remote) ?? null;
       if (connection === null) throw new Error(`server ${process.sid} accepts no clients`);
       this.#linkByConnection.set(connection, { name, process, decoder: new ReplyDecoder() });
       this.#connectionByName.set(name, connection);
-      const request = { timeOut: sessionTimeoutMs, ...this.#sessionByName.get(name) };
+      const request = {
+        timeOut: Number(fields.get("timeout") ?? sessionTimeoutMs),
+        ...this.#sessionByName.get(fields.get("session") ?? name),
+      };
       this.send(connection, [encodeConnectRequest(request)]);
     });
   }
 
   create(name: string, path: string, isEphemeral: boolean): void {
+    const flags = isEphemeral ? CreateMode.EPHEMERAL : CreateMode.PERSISTENT;
+    this.#request(name, OpCode.create, { path, data: null, acl: openAcl, flags });
+  }
+
+  closeSession(name: string): void {
+    this.#request(name, OpCode.closeSession, {});
+  }
+
+  #request(name: string, type: number, body: object): void {
     const connection = this.#connectionByName.get(name);
     if (connection === undefined) throw new Error(`client ${name} has not connected`);
     const xid = ++this.#lastXid;
-    this.#getLink(connection).decoder.trackRequest(xid, OpCode.create);
-    const flags = isEphemeral ? CreateMode.EPHEMERAL : CreateMode.PERSISTENT;
-    this.send(connection, [encodeRequest(OpCode.create, xid, { path, data: null, acl: openAcl, flags })]);
+    this.#getLink(connection).decoder.trackRequest(xid, type);
+    this.send(connection, [encodeRequest(type, xid, body)]);
   }
 
   /** Delivers the frames once the server has handled its current input. */

@@ -20,15 +20,14 @@ describe("Zabra's extensions of the quorum protocol", () => {
   });
 
   it("encodes and decodes PING data, and ignores further bytes", () => {
-    const data = { leaderTimeoutMs: 1800, movedSessionIds: [-2n] };
-    const hex = "01 00000708 00000001 fffffffffffffffe";
-    expect(Uint8Array.from(encodePingData(data))).to.deep.equal(fromHex(hex));
-    expect(decodePingData(fromHex(`${hex} 99`))).to.deep.equal(data);
+    const data = { leaderTimeoutMs: 1800 };
+    expect(Uint8Array.from(encodePingData(data))).to.deep.equal(fromHex("01 00000708 00000000"));
+    expect(decodePingData(fromHex("01 00000708 00000001 fffffffffffffffe"))).to.deep.equal(data);
   });
 
   it("reads the PINGs of ZooKeeper and of Zabra 0.1.0", () => {
     expect([null, fromHex(""), fromHex("02")].map(decodePingData)).to.deep.equal([null, null, null]);
-    expect(decodePingData(fromHex("01"))).to.deep.equal({ leaderTimeoutMs: 0, movedSessionIds: [] });
+    expect(decodePingData(fromHex("01"))).to.deep.equal({ leaderTimeoutMs: 0 });
   });
 
   it("appends the move report to ZooKeeper's ACKEPOCH data", () => {

@@ -221,14 +221,9 @@ export class ConnectHandler {
 
   /** Called on a learner when the leader announces that a session is resuming on some server. */
   onSessionMove(sessionId: bigint): void {
-    const { sessions, tree, connections } = this.#server;
-    const connection = this.#pendingResumes.get(sessionId) ?? sessions.get(sessionId)?.connection ?? null;
-    if (connection === null) return;
-    connection.foreignResumeCount++;
-    // A new leader does not know where a kept session was, so it cannot name the owner that must disconnect
-    // it.
-    if (connection.phase === "open" && tree.getEphemeralCount(sessionId) > 0)
-      connections.close(connection, "session moved");
+    const connection =
+      this.#pendingResumes.get(sessionId) ?? this.#server.sessions.get(sessionId)?.connection ?? null;
+    if (connection !== null) connection.foreignResumeCount++;
   }
 
   /**
@@ -256,7 +251,10 @@ export class ConnectHandler {
     )
       return connections.close(connection, globalSessionRejectedReason);
     if (session !== undefined) session.timeoutMs = connection.sessionTimeoutMs;
-    this.#finishResume(connection, session !== undefined && sessions.touch(session, clock.monotonicMs));
+    this.#finishResume(
+      connection,
+      session !== undefined && sessions.restartTimeout(session, clock.monotonicMs),
+    );
   }
 
   /**

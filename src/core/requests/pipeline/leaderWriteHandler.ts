@@ -117,7 +117,8 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
 
   /**
    * Closes the session at the client's request and stops reading further requests. If the request came
-   * through the throttler queue, the connection may already be closed.
+   * through the throttler queue, the connection may already be closed. As in ZooKeeper, the session's owner
+   * does not matter, because an abandoned connection attempt of the same client can have taken the session.
    */
   #handleCloseSession(
     connection: ClientConnection,
@@ -125,11 +126,8 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
     receivedMs: number,
     largeBytes: number,
   ): void {
-    const { sessions } = this.#server;
     const { session, sessionId, authIds } = connection;
     if (!connection.stale) connection.phase = "closing";
-    if (sessions.checkOwner(session ?? undefined, this.#server) === ErrorCode.SESSIONMOVED)
-      return this.#dropWrite(connection, largeBytes, "session moved");
     if (session !== null) session.closing = true;
     this.#scheduleClose(() => {
       if (!this.#writePath.admitWrite()) {
@@ -275,9 +273,7 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
     if (isCreateSession && !isLateUpgrade) this.#trackSession(learner, request);
     const session = sessions.get(sessionId);
     const ownerError = sessions.checkOwner(session, learner);
-    // An Apache ZooKeeper learner removes the session even if the closeSession fails, so always accept its
-    // closeSession.
-    if (type === OpCode.closeSession && !(ownerError === ErrorCode.SESSIONMOVED && isGeneratedCxid(cxid))) {
+    if (type === OpCode.closeSession) {
       if (session !== undefined) session.closing = true;
       return this.#closeWithoutReply(sessionId, cxid, authIds, true);
     }

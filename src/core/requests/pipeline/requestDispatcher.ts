@@ -82,7 +82,7 @@ export class RequestDispatcher {
     if (type === OpCode.deleteContainer) return this.#rejectDeleteContainer(connection);
     if (options.authEnforcement.shouldReject(type, connection.authIds))
       return this.#auth.rejectUnauthenticated(connection, xid);
-    if (!this.#touchSession(connection)) return;
+    if (!this.#touchSession(connection, type)) return;
     const kind = getRequestKind(type);
     if (kind === "unknown") return this.#rejectUnknownType(connection, xid);
     const largeBytes = largeRequests.admit(reader.remaining);
@@ -197,12 +197,13 @@ export class RequestDispatcher {
    * Closes the connection if the session has moved or no longer exists. If the session is closing, its
    * in-flight closeSession will close the connection.
    */
-  #touchSession(connection: ClientConnection): boolean {
+  #touchSession(connection: ClientConnection, type: number): boolean {
     const { sessions, clock, connections } = this.#server;
     const { session } = connection;
     if (session !== null && sessions.touch(session, clock.monotonicMs)) {
       if (session.owner === null || session.owner === this.#server) return true;
-      // The session has moved to a learner, so reject both reads and writes on this connection.
+      // The session has moved to a learner, so this connection can only close it.
+      if (type === OpCode.closeSession) return true;
       connections.close(connection, "session moved");
       return false;
     }

@@ -60,8 +60,6 @@ export class SessionValidator {
   #lastResponseMs = -Infinity;
   /** Validations waiting for a commit of their own session, in arrival order. */
   readonly #commitWaitersBySession = new Map<bigint, PendingValidation[]>();
-  /** The sessions with ephemeral znodes that each learner has lost and has not been told about. */
-  readonly #movedSessionsByOwner = new WeakMap<object, Set<bigint>>();
   /**
    * Ended sessions, oldest first, tracked so that they are not mistaken for other servers' local sessions.
    * The value is `closedSentinel`, or the read barrier ticket at which an unknown session was reported as
@@ -112,28 +110,16 @@ export class SessionValidator {
   }
 
   /**
-   * Changes the session's owner. If the session has ephemeral znodes, the previous owner must disconnect it.
-   * An abandoned connection attempt can take a session from a connected client, which would otherwise notice
-   * only when a write fails. If that write is its closeSession, its locks would remain.
+   * Changes the session's owner. As in ZooKeeper, a connection to another server stays open. Closing it would
+   * make its client take the session back from a second connection that was opened to end the session.
    */
   #moveSession(session: Session<ClientConnection>, owner: object): void {
-    const { sessions, tree, role } = this.#server;
-    const { id, owner: previousOwner } = session;
+    const { sessions, tree, role, clock } = this.#server;
+    // The other connection can have a lease, which a shorter timeout must not cut short.
+    if (role.kind !== "leader" || tree.getEphemeralCount(session.id) === 0)
+      sessions.restartTimeout(session, clock.monotonicMs);
     sessions.setOwner(session, owner);
-    if (role.kind === "leader" && !session.local) role.onSessionMove?.(id);
-    this.#movedSessionsByOwner.get(owner)?.delete(id);
-    if (previousOwner === null || previousOwner === owner || tree.getEphemeralCount(id) === 0) return;
-    if (previousOwner === this.#server) return this.#disconnectSession(id, "session moved");
-    const movedSessionIds = this.#movedSessionsByOwner.get(previousOwner) ?? new Set();
-    this.#movedSessionsByOwner.set(previousOwner, movedSessionIds.add(id));
-  }
-
-  /** Returns the moved sessions that a learner must disconnect, or null if there are none. */
-  takeMovedSessions(learner: object): bigint[] | null {
-    const sessionIds = this.#movedSessionsByOwner.get(learner);
-    if (sessionIds === undefined) return null;
-    this.#movedSessionsByOwner.delete(learner);
-    return [...sessionIds];
+    if (role.kind === "leader" && !session.local) role.onSessionMove?.(session.id);
   }
 
   /**

@@ -64,22 +64,24 @@ export class SessionTracker<Connection extends object = object> implements Globa
     return this.#sessionById.get(id);
   }
 
-  /**
-   * Restarts the session's timeout. Does nothing and returns false if the session is closing or not tracked.
-   */
+  /** Records activity. Does nothing and returns false if the session is closing or not tracked. */
   touch(session: Session<Connection>, nowMs: number): boolean {
-    if (session.closing || session.expiryMs === notQueued) return false;
-    this.#expiryQueue.update(session, session.timeoutMs, nowMs);
-    return true;
+    return this.extend(session, session.timeoutMs, nowMs);
   }
 
   /**
-   * Keeps the session alive for at least `timeoutMs`. Unlike `touch`, never moves the expiry earlier, because
-   * that would shorten the session's lease.
+   * Keeps the session alive for at least `timeoutMs`. Never moves the expiry earlier, because that would
+   * shorten the session's lease.
    */
   extend(session: Session<Connection>, timeoutMs: number, nowMs: number): boolean {
     if (session.closing || session.expiryMs === notQueued) return false;
     if (nowMs + timeoutMs >= session.expiryMs) this.#expiryQueue.update(session, timeoutMs, nowMs);
+    return true;
+  }
+
+  restartTimeout(session: Session<Connection>, nowMs: number): boolean {
+    if (session.closing || session.expiryMs === notQueued) return false;
+    this.#expiryQueue.update(session, session.timeoutMs, nowMs);
     return true;
   }
 
@@ -221,6 +223,10 @@ export class LearnerSessionTracker<
     return false;
   }
 
+  restartTimeout(session: Session<Connection>, nowMs: number): boolean {
+    return this.touch(session, nowMs);
+  }
+
   /** Records activity for a session that is being resumed, or is on an observer attached to this server. */
   touchById(sessionId: bigint, timeoutMs: number): void {
     this.#touchesById.set(sessionId, timeoutMs);
@@ -332,6 +338,10 @@ export class UpgradeableSessionTracker<
     return this.#getTracker(session).extend(session, timeoutMs, nowMs);
   }
 
+  restartTimeout(session: Session<Connection>, nowMs: number): boolean {
+    return this.#getTracker(session).restartTimeout(session, nowMs);
+  }
+
   checkOwner(session: Session<Connection> | undefined, owner: object): ErrorCode {
     return this.#getTracker(session).checkOwner(session, owner);
   }
@@ -436,6 +446,8 @@ export interface SessionRegistry<Connection extends object> {
    * does not manage its expiry.
    */
   extend(session: Session<Connection>, timeoutMs: number, nowMs: number): boolean;
+  /** Like `touch`, but can move the expiry earlier. No server may hold a lease on the former expiry. */
+  restartTimeout(session: Session<Connection>, nowMs: number): boolean;
   checkOwner(session: Session<Connection> | undefined, owner: object): ErrorCode;
   setOwner(session: Session<Connection> | undefined, owner: object): ErrorCode;
   /** Records that the session lost its connection. The session stays alive. */

@@ -7,10 +7,10 @@ import type { LearnerHandler } from "./learnerHandler.ts";
 /** The leader state and callbacks that `QuorumPinger` depends on. */
 export interface QuorumPingDeps {
   readonly sid: bigint;
+  /** The encoded `PingData` of a regular PING. */
+  readonly pingData: Uint8Array;
   /** The zxid of the newest proposal. */
   getLastProposedZxid(): bigint;
-  /** Returns the encoded `PingData` for the next PING to this learner. */
-  takePingData(learner: LearnerHandler): Uint8Array;
   /** Returns whether these servers form a quorum under the current quorum rules. */
   isQuorum(sids: ReadonlySet<bigint>): boolean;
   /** Called when `QuorumPinger.completedTicket` advances. */
@@ -146,7 +146,7 @@ export class QuorumPinger implements ReadBarrier {
     this.#leader.onConfirmed();
   }
 
-  ping(learner: LearnerHandler, data = this.#leader.takePingData(learner)): void {
+  ping(learner: LearnerHandler, data = this.#leader.pingData): void {
     // A learner ignores PINGs that arrive before UPTODATE and responds to all later ones in order.
     if (learner.phase === "serving") learner.pingTracker.recordSent();
     this.#learners.send(learner, PacketType.PING, this.#leader.getLastProposedZxid(), data);

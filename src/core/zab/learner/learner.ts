@@ -665,11 +665,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
       this.#echoSentMs = this.#nowMs();
       this.#write(PacketType.ECHO, BigInt(Math.floor(this.#echoSentMs)));
     }
-    if (data === null) return;
-    this.leaderTimeoutMs = data.leaderTimeoutMs;
-    for (const sessionId of data.movedSessionIds)
-      this.#activeServer.connectHandler.disconnectSession(sessionId, "session moved");
-    if (data.movedSessionIds.length > 0) this.observerMaster?.pingObservers(data.movedSessionIds);
+    if (data !== null) this.leaderTimeoutMs = data.leaderTimeoutMs;
   }
 
   onLeaseResponse(response: Uint8Array): void {

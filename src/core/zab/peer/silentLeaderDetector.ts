@@ -132,7 +132,7 @@ export class SilentLeaderDetector {
     this.#formerEpochEndMs = -Infinity;
     for (const sessionId of server.timeouts.keys()) {
       const session = server.sessions.get(sessionId);
-      if (session?.owner === null) server.sessions.touch(session, server.clock.monotonicMs);
+      if (session?.owner === null) server.sessions.restartTimeout(session, server.clock.monotonicMs);
     }
   }
 

@@ -326,7 +326,9 @@ describe("ZooKeeperServer with resource limits", () => {
         const { sessions, outstanding } = harness.server;
         sessions.setOwner(sessions.get(movedClient.connection.sessionId), {});
         harness.settle();
-        expect(movedClient.closeReason).to.equal("session moved");
+        expect(movedClient.closeReason).to.equal(
+          type === OpCode.create ? "session moved" : "closed by client",
+        );
         expect(otherClient.takeReply(xid).err).to.equal(0);
         expect([outstanding.queuedCount, outstanding.inProcess]).to.deep.equal([0, 0]);
       });

@@ -304,13 +304,11 @@ describe("requests from a session's previous server", () => {
     ).to.deep.equal(movedError);
   });
 
-  it("can close the session only if the previous server runs Apache ZooKeeper", () => {
-    expect(createLeaderWithMovedSession().forward(follower, -9, OpCode.closeSession)).to.deep.equal(
-      movedError,
-    );
-    expect(createLeaderWithMovedSession().forward(follower, 9, OpCode.closeSession).type).to.equal(
-      OpCode.closeSession,
-    );
+  it("can close the session, whether the previous server runs Zabra or Apache ZooKeeper", () => {
+    for (const cxid of [-9, 9])
+      expect(createLeaderWithMovedSession().forward(follower, cxid, OpCode.closeSession).type).to.equal(
+        OpCode.closeSession,
+      );
   });
 });
 

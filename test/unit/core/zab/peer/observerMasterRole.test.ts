@@ -15,6 +15,7 @@ function serveObserver({ forceSnapshot = false, hasAmbiguousZxids = false, isSup
     hasObserverMasters: true,
     forceSnapshot,
   };
+  const clock = { monotonicMs: 0 };
   const role = new ObserverMasterRole(
     stub(options),
     stub({
@@ -24,14 +25,15 @@ function serveObserver({ forceSnapshot = false, hasAmbiguousZxids = false, isSup
     }),
     stub({ committed: createConfig("1,2,9:observer"), hasAmbiguousZxids }),
     stub({ learners: { listen: noop, flushToLearner: noop }, report: noop }),
-    stub({ monotonicMs: 0 }),
+    stub(clock),
   );
   role.start(stub({ asLearner: { revalidator: {} } }), 2, stub({ leases: { isSupported } }));
   const master = role.master ?? expect.fail("the observer master has not started");
   const handler = master.learners.accept("observer");
   for (const packet of createDiscoveryPackets(9n, PacketType.OBSERVERINFO))
     master.learners.handlePacket(handler, packet);
-  master.pingObservers([]);
+  clock.monotonicMs = master.nextDueMs;
+  master.tick();
   return readPackets(handler);
 }
 

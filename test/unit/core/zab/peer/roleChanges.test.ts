@@ -20,7 +20,11 @@ class TestPeer {
   readonly server = {
     stopped: false,
     timeouts: new Map([[1n, 4000]]),
-    sessions: { get: () => ({ owner: null }), extend: this.record("extend"), touch: this.record("touch") },
+    sessions: {
+      get: () => ({ owner: null }),
+      extend: this.record("extend"),
+      restartTimeout: this.record("restart"),
+    },
     writePath: { close: noop, getOutstanding: () => [] },
     asLearner: { revalidator: {} },
     clock: this.clock,
@@ -271,7 +275,7 @@ describe("a peer that starts serving", () => {
       .establishLeader();
     override(peer.leader?.learners, { get: () => ({ isServing: true }) });
     peer.onLearnerServing();
-    expect(events).to.deep.equal(["leader", "extend", "touch"]);
+    expect(events).to.deep.equal(["leader", "extend", "restart"]);
   });
 
   it("accepts observers only as a follower", () => {

@@ -129,7 +129,7 @@ describe("SilentLeaderDetector", () => {
         ] as [bigint, object][]),
         {
           extend: ({ id }: { id: number }) => calls.push(`extend ${id}`),
-          touch: ({ id }: { id: number }) => calls.push(`touch ${id}`),
+          restartTimeout: ({ id }: { id: number }) => calls.push(`restart ${id}`),
         },
       );
       const server = {
@@ -156,7 +156,7 @@ describe("SilentLeaderDetector", () => {
     it("withdraws the extension of the sessions that have not resumed, once all members serve", () => {
       const { withdraw } = lead();
       expect([withdraw([2n, 3n], null), withdraw([2n])]).to.deep.equal([[], []]);
-      expect([withdraw([2n, 3n]), withdraw([2n, 3n])]).to.deep.equal([["touch 2"], []]);
+      expect([withdraw([2n, 3n]), withdraw([2n, 3n])]).to.deep.equal([["restart 2"], []]);
     });
 
     it("does not remember the lost connection of an unknown server", () => {
