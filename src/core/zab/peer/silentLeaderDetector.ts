@@ -40,6 +40,8 @@ export class SilentLeaderDetector {
   readonly #deps: SilentLeaderDetectorDeps;
   /** The latest period in which the leader sent nothing for half of the timeout. */
   #silence = { startMs: -Infinity, nextPreVoteMs: Infinity, preVoteCount: 0 };
+  /** When a leader last answered a pre-vote about itself. */
+  #leaderAnsweredMs = -Infinity;
   /** The leader that this server has left early, until the election ends. */
   #abandonedLeaderSid: bigint | null = null;
   /** Until this time, servers that still wait for a replaced leader may be serving clients. */
@@ -54,7 +56,7 @@ export class SilentLeaderDetector {
   get nextDueMs(): number {
     const { learner } = this.#deps.role;
     if (learner === null) return Infinity;
-    const { silentSinceMs } = learner;
+    const silentSinceMs = this.#getSilentSinceMs(learner);
     if (silentSinceMs === this.#silence.startMs) return this.#silence.nextPreVoteMs;
     return silentSinceMs + this.#getTimeoutMs(learner) / 2;
   }
@@ -65,7 +67,7 @@ export class SilentLeaderDetector {
     if (learner === null || nowMs < this.nextDueMs) return;
     // Count pre-votes instead of time, so that a server that was itself paused can read its input first.
     this.#silence = {
-      startMs: learner.silentSinceMs,
+      startMs: this.#getSilentSinceMs(learner),
       nextPreVoteMs: nowMs + this.#getTimeoutMs(learner) / 4,
       preVoteCount: this.#getPreVoteCount(learner) + 1,
     };
@@ -79,10 +81,15 @@ export class SilentLeaderDetector {
   handlePreVote(sid: bigint, preVote: ReceivedNotification): void {
     const { options, config, clock, role, voters } = this.#deps;
     if (options.leaderTimeoutMs === 0) return;
-    if (preVote.kind === "preVoteRequest" && !this.#isProbingDisk) this.#replyIfAgreed(sid, preVote);
+    if (preVote.kind === "preVoteRequest" && !this.#isProbingDisk) this.#replyToPreVote(sid, preVote);
     const { learner } = role;
     if (learner === null || !config.committed.votingMembers.has(sid)) return;
     const nowMs = clock.monotonicMs;
+    const isLeading = preVote.state === PeerState.LEADING && preVote.peerEpoch === BigInt(learner.epoch);
+    if (isLeading && sid === this.#deps.election.currentVote.leader) {
+      this.#leaderAnsweredMs = nowMs;
+      return;
+    }
     const firstMs = this.#getRecentPreVotes(sid, learner)?.firstMs ?? nowMs;
     voters.update(sid).process.preVotes = { firstMs, lastMs: nowMs };
     // A later epoch shows that a quorum has already replaced the leader.
@@ -159,8 +166,12 @@ export class SilentLeaderDetector {
   }
 
   /** Returns how many pre-votes this server has sent since it last heard from the leader. */
-  #getPreVoteCount({ silentSinceMs }: Learner): number {
-    return silentSinceMs === this.#silence.startMs ? this.#silence.preVoteCount : 0;
+  #getPreVoteCount(learner: Learner): number {
+    return this.#getSilentSinceMs(learner) === this.#silence.startMs ? this.#silence.preVoteCount : 0;
+  }
+
+  #getSilentSinceMs({ silentSinceMs }: Learner): number {
+    return Math.max(silentSinceMs, this.#leaderAnsweredMs);
   }
 
   #getRecentPreVotes(sid: bigint, learner: Learner): PreVoteSeries | null {
@@ -172,17 +183,22 @@ export class SilentLeaderDetector {
   #sendToVoters(version: number): void {
     const { options, config, election } = this.#deps;
     for (const sid of config.committed.votingMembers)
-      if (sid !== options.sid && sid !== election.currentVote.leader) election.sendVote(sid, version);
+      if (sid !== options.sid) election.sendVote(sid, version);
   }
 
-  #replyIfAgreed(sid: bigint, { leader, peerEpoch }: ReceivedNotification): void {
+  /** Replies if this server agrees, or is the leader in question. The reply's state tells these apart. */
+  #replyToPreVote(sid: bigint, { leader, peerEpoch }: ReceivedNotification): void {
     const { election, role } = this.#deps;
     const { state, currentVote } = election;
     const { learner } = role;
     if (state === PeerState.LOOKING) this.#recordEarlyElection();
     const hasSameLeader =
       state !== PeerState.LOOKING && currentVote.leader === leader && currentVote.peerEpoch <= peerEpoch;
-    if (!hasSameLeader || (learner !== null && this.#getPreVoteCount(learner) > 0))
+    if (
+      !hasSameLeader ||
+      state === PeerState.LEADING ||
+      (learner !== null && this.#getPreVoteCount(learner) > 0)
+    )
       election.sendVote(sid, VoteVersion.preVoteReply);
   }
 

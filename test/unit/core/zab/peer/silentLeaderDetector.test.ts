@@ -83,7 +83,7 @@ describe("SilentLeaderDetector", () => {
       tick();
       receive(2n);
     }
-    expect(events).to.deep.equal(["vote to 2"]);
+    expect(events).to.deep.equal(["vote to 2", "vote to 3"]);
   });
 
   it("leaves for a newer epoch only after its own timeout, and only if a voter reports it", () => {
@@ -105,7 +105,7 @@ describe("SilentLeaderDetector", () => {
     ["agrees if it has the same leader in a later epoch", PeerState.FOLLOWING, { peerEpoch: 1n }, true],
     ["agrees if it is LOOKING", PeerState.LOOKING, {}, true],
     ["does not reply to a reply", PeerState.LOOKING, { version: preVoteReply }, false],
-    ["does not agree if it is that leader", PeerState.LEADING, {}, false],
+    ["replies if it is that leader", PeerState.LEADING, {}, true],
   ] as const)
     it(title, () => {
       const { events, role, election, receive } = setUp();
