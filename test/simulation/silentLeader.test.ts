@@ -142,6 +142,23 @@ describe("silent leader detection", () => {
     expect(haveKeptRoles()).to.equal(true);
   });
 
+  it("has one election in an hour if the leader pauses every minute, and recovers its timeout afterward", async () => {
+    const { ensemble } = await setUp();
+    const getLeader = () => ensemble.leader ?? expect.fail("no leader");
+    const getEpoch = () =>
+      Math.max(...[...ensemble.processes.values()].map(({ peer }) => peer?.currentEpoch ?? 0));
+    const firstEpoch = getEpoch();
+    for (let minute = 0; minute < 60; minute++) {
+      getLeader().pausedUntilMs = ensemble.time.nowMs + 3000;
+      await ensemble.advance(60_000);
+    }
+    expect(getEpoch() - firstEpoch).to.equal(1);
+    await ensemble.advance(30 * 60_000);
+    ensemble.isolate(getLeader().sid);
+    await ensemble.advance(2500);
+    expect(getEpoch() - firstEpoch).to.equal(2);
+  });
+
   it("reunites the members quickly if the leader recovers during the election", async () => {
     // The order of the votes decides whether the successor or its follower is left behind.
     for (let seed = 1; seed <= 12; seed++) {

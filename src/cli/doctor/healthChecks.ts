@@ -76,6 +76,12 @@ const adviceByCode: Readonly<Record<HealthCondition["code"], Advice>> = {
     loss: "none, but another failure may stop all writes",
     next: "run zabra doctor <zoo.cfg> on each unresponsive server",
   },
+  leader_timeout_raised: {
+    kind: "member",
+    weight: "note",
+    loss: "none, but a frozen leader may be replaced later",
+    next: "check that server for pauses and CPU throttling, and check the network",
+  },
   certificate_expiring: {
     kind: "certificate",
     weight: "todo",

@@ -350,3 +350,18 @@ function formatServerList(sids: readonly bigint[]): string {
 export function formatSeconds(durationMs: number): string {
   return `${durationMs < 10_000 ? Math.round(durationMs / 100) / 10 : Math.round(durationMs / 1000)} s`;
 }
+
+/** A silent leader that this server left early, although it was still running. */
+export interface FalseAlarm {
+  readonly leaderSid: bigint;
+  readonly silentMs: number;
+  /** How long this server waits for a silent leader as a result. */
+  readonly timeoutMs: number;
+}
+
+export function formatFalseAlarm({ leaderSid, silentMs, timeoutMs }: FalseAlarm): string {
+  return (
+    `this server gave up on server ${leaderSid} as its leader, which responded again after ${silentMs} ms, ` +
+    `and now waits ${timeoutMs} ms for a silent leader`
+  );
+}

@@ -8,6 +8,7 @@ import type { PreVoteSeries, VoterTable } from "../election/voters.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { Learner } from "../learner/learner.ts";
 import type { ConfigStore } from "./configStore.ts";
+import type { LeaderTimeoutBackoff } from "./leaderTimeoutBackoff.ts";
 import type { PeerOptions } from "./options.ts";
 import type { PeerIo } from "./peerIo.ts";
 import type { PeerRole } from "./peerRole.ts";
@@ -29,6 +30,7 @@ interface SilentLeaderDetectorDeps {
   readonly role: PeerRole;
   readonly voters: VoterTable;
   readonly election: FastLeaderElection;
+  readonly backoff: LeaderTimeoutBackoff;
 }
 
 /**
@@ -38,8 +40,11 @@ interface SilentLeaderDetectorDeps {
  */
 export class SilentLeaderDetector {
   readonly #deps: SilentLeaderDetectorDeps;
-  /** The latest period in which the leader sent nothing for half of the timeout. */
-  #silence = { startMs: -Infinity, nextPreVoteMs: Infinity, preVoteCount: 0 };
+  /**
+   * The latest period in which the leader sent nothing for half of the timeout. From then on, it is counted in
+   * steps of a quarter of the timeout. A backoff makes the first `delaySteps` pass without a pre-vote.
+   */
+  #silence = { startMs: -Infinity, nextStepMs: Infinity, steps: 0, delaySteps: 0 };
   /** When a leader last answered a pre-vote about itself. */
   #leaderAnsweredMs = -Infinity;
   /** The leader that this server has left early, until the election ends. */
@@ -57,7 +62,7 @@ export class SilentLeaderDetector {
     const { learner } = this.#deps.role;
     if (learner === null) return Infinity;
     const silentSinceMs = this.#getSilentSinceMs(learner);
-    if (silentSinceMs === this.#silence.startMs) return this.#silence.nextPreVoteMs;
+    if (silentSinceMs === this.#silence.startMs) return this.#silence.nextStepMs;
     return silentSinceMs + this.#getTimeoutMs(learner) / 2;
   }
 
@@ -65,15 +70,19 @@ export class SilentLeaderDetector {
     const { learner } = this.#deps.role;
     const nowMs = this.#deps.clock.monotonicMs;
     if (learner === null || nowMs < this.nextDueMs) return;
-    // Count pre-votes instead of time, so that a server that was itself paused can read its input first.
-    this.#silence = {
-      startMs: this.#getSilentSinceMs(learner),
-      nextPreVoteMs: nowMs + this.#getTimeoutMs(learner) / 4,
-      preVoteCount: this.#getPreVoteCount(learner) + 1,
-    };
-    if (!this.#isProbingDisk) {
+    const { backoff, config } = this.#deps;
+    const [startMs, timeoutMs] = [this.#getSilentSinceMs(learner), this.#getTimeoutMs(learner)];
+    if (startMs !== this.#silence.startMs) {
+      const delaySteps = Math.max(0, Math.floor((4 * backoff.computeTimeoutMs()) / timeoutMs) - 4);
+      this.#silence = { startMs, nextStepMs: nowMs, steps: 0, delaySteps };
+    }
+    // Count steps instead of time, so that a server that was itself paused can read its input first.
+    this.#silence.nextStepMs = nowMs + timeoutMs / 4;
+    if (++this.#silence.steps === preVotesUntilTimeout) backoff.onLongSilence();
+    const preVoteCount = this.#getPreVoteCount(learner);
+    if (preVoteCount > 0 && !this.#isProbingDisk) {
       this.#sendToVoters(VoteVersion.preVoteRequest);
-      if (this.#silence.preVoteCount === 1 && this.#deps.config.isParticipant) this.#probeDisk(learner);
+      if (preVoteCount === 1 && config.isParticipant) this.#probeDisk(learner);
     }
     this.#leaveIfQuorumAgrees(learner);
   }
@@ -167,7 +176,8 @@ export class SilentLeaderDetector {
 
   /** Returns how many pre-votes this server has sent since it last heard from the leader. */
   #getPreVoteCount(learner: Learner): number {
-    return this.#getSilentSinceMs(learner) === this.#silence.startMs ? this.#silence.preVoteCount : 0;
+    const { startMs, steps, delaySteps } = this.#silence;
+    return this.#getSilentSinceMs(learner) === startMs ? Math.max(0, steps - delaySteps) : 0;
   }
 
   #getSilentSinceMs({ silentSinceMs }: Learner): number {
@@ -191,7 +201,7 @@ export class SilentLeaderDetector {
     const { election, role } = this.#deps;
     const { state, currentVote } = election;
     const { learner } = role;
-    if (state === PeerState.LOOKING) this.#recordEarlyElection();
+    if (state === PeerState.LOOKING && leader !== this.#abandonedLeaderSid) this.#recordEarlyElection(0);
     const hasSameLeader =
       state !== PeerState.LOOKING && currentVote.leader === leader && currentVote.peerEpoch <= peerEpoch;
     if (
@@ -218,15 +228,19 @@ export class SilentLeaderDetector {
   }
 
   #leave(learner: Learner, evidence: string): void {
-    this.#recordEarlyElection();
+    this.#recordEarlyElection(this.#silence.delaySteps);
     this.#abandonedLeaderSid = learner.master.sid;
+    const { backoff, config } = this.#deps;
+    // An observer leaves only after the voters, so a backoff would only make it late.
+    if (config.isParticipant) backoff.onLeaderLeft(learner.master.sid, learner.silentSinceMs);
     const silentMs = Math.round(learner.idleMs);
     learner.fail(`the leader is silent for ${silentMs} ms (zabra.leaderTimeoutMs), and ${evidence}`);
   }
 
-  #recordEarlyElection(): void {
+  #recordEarlyElection(delaySteps: number): void {
     const { syncLimit, tickTimeMs, leaderTimeoutMs } = this.#deps.options;
-    this.#formerEpochEndMs = this.#deps.clock.monotonicMs + syncLimit * tickTimeMs - leaderTimeoutMs;
+    const silentSinceMs = this.#deps.clock.monotonicMs - leaderTimeoutMs * (1 + delaySteps / 4);
+    this.#formerEpochEndMs = silentSinceMs + syncLimit * tickTimeMs;
     const { voters } = this.#deps;
     for (const sid of voters.sids) voters.update(sid).process.hasStopped = false;
   }

@@ -115,6 +115,7 @@ export function getReadiness(sources: HealthSources, isPublic = false): HealthRe
     lastRejection: sources.clients.lastRejection ?? null,
     slowSyncs: sources.disk.slowSyncs ?? [],
     connectivity: inputs.connectivity,
+    falseAlarm: stateMachines.peer?.falseAlarm ?? null,
     certificateExpiries: sources.getCertificateExpiries(),
   });
   const response = {

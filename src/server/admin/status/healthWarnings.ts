@@ -1,8 +1,10 @@
 import {
   certificateAudiences,
+  formatFalseAlarm,
   formatUnresponsiveServers,
   type CertificateAudience,
   type Connectivity,
+  type FalseAlarm,
 } from "../../../core/metrics/healthChecks.ts";
 
 /** Stable identifiers for problems that affect neither readiness nor whether a write succeeds. */
@@ -11,6 +13,7 @@ export const warningCodes = [
   "slow_fsyncs",
   "voters_missing",
   "certificate_expiring",
+  "leader_timeout_raised",
 ] as const;
 export type WarningCode = (typeof warningCodes)[number];
 
@@ -41,6 +44,7 @@ export interface WarningInputs {
   /** The last `minSlowSyncs` slow syncs, oldest first. */
   readonly slowSyncs: readonly SlowSync[];
   readonly connectivity: Connectivity | null;
+  readonly falseAlarm: FalseAlarm | null;
   readonly certificateExpiries: Readonly<Record<CertificateAudience, number>>;
 }
 
@@ -73,6 +77,8 @@ export function getHealthWarnings(inputs: WarningInputs): HealthWarning[] {
     connectivity.unresponsiveSids.length > 0
   )
     warnings.push({ code: "voters_missing", text: formatUnresponsiveServers(connectivity.unresponsiveSids) });
+  if (inputs.falseAlarm !== null)
+    warnings.push({ code: "leader_timeout_raised", text: formatFalseAlarm(inputs.falseAlarm) });
   for (const audience of certificateAudiences) {
     const expiryMs = certificateExpiries[audience];
     if (expiryMs > wallMs && expiryMs - wallMs < certificateWarningMs)

@@ -31,8 +31,13 @@ function setUp({ isParticipant = true, leaderTimeoutMs = timeoutMs, announcedMs 
   };
   const options = { sid: 1n, leaderTimeoutMs, syncLimit: 5, tickTimeMs: 2000 };
   const io = { disk: { probe: (done: () => void) => probes.push(done) } };
+  const backoff = {
+    computeTimeoutMs: () => leaderTimeoutMs,
+    onLongSilence: () => undefined,
+    onLeaderLeft: () => undefined,
+  };
   const detector = new SilentLeaderDetector(
-    stub({ options, config, io, clock, role, voters: new VoterTable(), election }),
+    stub({ options, config, io, clock, role, voters: new VoterTable(), election, backoff }),
   );
   const tick = (): void => {
     clock.monotonicMs = detector.nextDueMs;

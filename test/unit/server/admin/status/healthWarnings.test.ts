@@ -17,6 +17,7 @@ const healthyInputs: WarningInputs = {
     quorumIdleMs: 0,
     unresponsiveSids: [],
   },
+  falseAlarm: null,
   certificateExpiries: { clients: 15 * dayMs, "other servers": Infinity },
 };
 
@@ -25,7 +26,7 @@ describe("getHealthWarnings", () => {
     expect(getHealthWarnings(healthyInputs)).to.deep.equal([]);
   });
 
-  it("reports recent rejections, repeated slow fsyncs, missing voters and an expiring certificate", () => {
+  it("reports recent rejections, repeated slow fsyncs, missing voters, a false alarm and an expiring certificate", () => {
     const warnings = getHealthWarnings({
       monotonicMs: 100_000,
       wallMs: 2 * dayMs,
@@ -38,12 +39,14 @@ describe("getHealthWarnings", () => {
         quorumIdleMs: 0,
         unresponsiveSids: [2n],
       },
+      falseAlarm: { leaderSid: 3n, silentMs: 3100, timeoutMs: 10_000 },
       certificateExpiries: healthyInputs.certificateExpiries,
     });
     expect(warnings.map(({ text }) => text)).to.deep.equal([
       "a new client was rejected 5 s ago because of maxCnxns",
       "the disk of the transaction log is slow: an fsync took 1300 ms, 1 s ago",
       "server 2 is unresponsive",
+      "this server gave up on server 3 as its leader, which responded again after 3100 ms, and now waits 10000 ms for a silent leader",
       "the certificate that the running server presents to clients expires at 1970-01-16T00:00:00.000Z",
     ]);
   });

@@ -1,0 +1,93 @@
+import type { Clock } from "../../clock.ts";
+import { formatFalseAlarm, type FalseAlarm } from "../../metrics/healthChecks.ts";
+import type { PeerOptions } from "./options.ts";
+import type { PeerData } from "./peerData.ts";
+
+/** How long the timeout stays raised after the last long silence. It allows two false alarms an hour. */
+const backoffMs = 30 * 60_000;
+
+/**
+ * The longest timeout, as a fraction of the shortest session that owns an ephemeral znode. Leases suspend such
+ * a session while the leader is frozen, and its client needs the rest of the time to reconnect.
+ */
+const maxSessionTimeoutRatio = 1 / 2;
+
+/** A leader that this server has left early. */
+interface Suspect {
+  readonly sid: bigint;
+  readonly silentSinceMs: number;
+}
+
+/**
+ * Raises a voter's leader timeout after a false alarm: it has left a silent leader that was still running, and
+ * for which ZooKeeper would have waited. See docs/design/ensemble.md#false-alarms.
+ */
+export class LeaderTimeoutBackoff {
+  readonly #options: PeerOptions;
+  readonly #data: PeerData;
+  readonly #clock: Clock;
+  readonly #warn: (message: string) => void;
+  #suspect: Suspect | null = null;
+  #cause = { leaderSid: 0n, silentMs: 0 };
+  #endMs = -Infinity;
+
+  constructor(options: PeerOptions, data: PeerData, clock: Clock, warn: (message: string) => void) {
+    this.#options = options;
+    this.#data = data;
+    this.#clock = clock;
+    this.#warn = warn;
+  }
+
+  /** The false alarm that has raised the timeout, or null if the configured timeout applies. */
+  get falseAlarm(): FalseAlarm | null {
+    return this.#isActive ? { ...this.#cause, timeoutMs: this.computeTimeoutMs() } : null;
+  }
+
+  /** Returns this server's timeout. While it is raised, this takes a lookup for each owner of ephemeral znodes. */
+  computeTimeoutMs(): number {
+    const { leaderTimeoutMs } = this.#options;
+    if (!this.#isActive) return leaderTimeoutMs;
+    const { tree, timeouts } = this.#data;
+    let timeoutMs = this.#syncLimitMs;
+    for (const sessionId of tree.getEphemeralOwners())
+      timeoutMs = Math.min(timeoutMs, maxSessionTimeoutRatio * (timeouts.get(sessionId) ?? Infinity));
+    return Math.max(leaderTimeoutMs, Math.floor(timeoutMs));
+  }
+
+  onLeaderLeft(sid: bigint, silentSinceMs: number): void {
+    this.#suspect = { sid, silentSinceMs };
+  }
+
+  /** Called when a leader has been silent for the configured timeout. A recurring pause keeps it raised. */
+  onLongSilence(): void {
+    if (this.#isActive) this.#endMs = this.#clock.monotonicMs + backoffMs;
+  }
+
+  onNotification(sid: bigint): void {
+    if (this.#suspect?.sid !== sid) return;
+    const nowMs = this.#clock.monotonicMs;
+    const silentMs = Math.round(nowMs - this.#suspect.silentSinceMs);
+    this.#suspect = null;
+    if (silentMs >= this.#syncLimitMs) return;
+    this.#cause = { leaderSid: sid, silentMs };
+    this.#endMs = nowMs + backoffMs;
+    this.#warn(
+      `false alarm: ${formatFalseAlarm({ ...this.#cause, timeoutMs: this.computeTimeoutMs() })}. Check that ` +
+        "server for pauses and CPU throttling, and check the network. zabra.leaderTimeoutMs applies again " +
+        `once no leader has been silent that long for ${backoffMs / 60_000} minutes`,
+    );
+  }
+
+  /** A server that has restarted was not running. */
+  onConnectionLost(sid: bigint): void {
+    if (this.#suspect?.sid === sid) this.#suspect = null;
+  }
+
+  get #isActive(): boolean {
+    return this.#clock.monotonicMs < this.#endMs;
+  }
+
+  get #syncLimitMs(): number {
+    return this.#options.syncLimit * this.#options.tickTimeMs;
+  }
+}
