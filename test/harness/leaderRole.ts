@@ -4,7 +4,13 @@ import { MajorityQuorum, QuorumConfig } from "../../src/core/zab/quorum/quorumCo
 /** Returns a `LeaderRole` for an ensemble in which the leader is the only voter. */
 export function createLeaderRole(epochZxid = 1n << 32n): LeaderRole {
   const noop = (): void => undefined;
-  const learners = { onPropose: noop, onCommit: noop, onEpochExhausted: noop, onReconfig: noop };
+  const learners = {
+    onPropose: noop,
+    onCommit: noop,
+    onEpochExhausted: noop,
+    onReconfig: noop,
+    onLongTask: noop,
+  };
   const config = QuorumConfig.fromEntries([["server.1", "127.0.0.1:1:2"]]);
   const ensemble = { committed: config, lastSeen: config, minVoters: 1, hasSyncedQuorum: () => true };
   return {

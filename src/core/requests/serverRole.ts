@@ -53,6 +53,8 @@ export interface BroadcastListener {
   onReconfig(zxid: bigint, configText: Uint8Array): void;
   onPropose(zxid: bigint, data: Uint8Array): void;
   onCommit(zxid: bigint, data: Uint8Array): void;
+  /** Called before a step that can keep the leader from sending PINGs for seconds on a slow CPU. */
+  onLongTask(): void;
   /** Called when the epoch has run out of zxids, so a new epoch must start. */
   onEpochExhausted(): void;
 }

@@ -113,7 +113,7 @@ export class EnsembleMember
       master: options.unlistedObserver?.wrapLink(this.#leaderConnection) ?? this.#leaderConnection,
       learners: this.#learnerAcceptor,
       clientListener: this,
-      configFiles: createConfigFiles(options, deps, () => this.#prepareToBlock()),
+      configFiles: createConfigFiles(options, deps, () => this.peer.leader?.suspendLeaderTimeout()),
       report: this.report.bind(this),
     };
     this.peer = new QuorumPeer(createPeerOptions(options), data, peerDeps, deps.clock, Math.random);
@@ -148,17 +148,8 @@ export class EnsembleMember
 
   /** Writes the output of this event-loop iteration to the other servers. */
   flush(): void {
-    this.#learnerAcceptor.flush();
+    this.#learnerAcceptor.flushLearners();
     this.#leaderConnection.flush();
-  }
-
-  /**
-   * Called before synchronous disk I/O, during which a leader sends no PINGs. The output that is flushed here
-   * cannot depend on that I/O, because it was produced earlier.
-   */
-  #prepareToBlock(): void {
-    this.peer.leader?.suspendLeaderTimeout();
-    this.#learnerAcceptor.flush();
   }
 
   async stop(): Promise<void> {

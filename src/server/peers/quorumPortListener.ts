@@ -229,7 +229,7 @@ export class LearnerAcceptor implements LearnerTransport {
    * Writes the output of this event-loop iteration. Defers output to learners that are slow to read or are
    * receiving a snapshot.
    */
-  flush(): void {
+  flushLearners(): void {
     for (let remaining = this.#dirtyLearners.length; remaining > 0; remaining--) {
       const handler = this.#dirtyLearners.shift();
       const link = handler === null ? null : getLink(handler);

@@ -119,6 +119,12 @@ export class PeerRunner {
           args[0],
           parseFields(args.slice(1), ["ephemeral"]).has("ephemeral"),
         );
+      case "multi":
+        return this.#clients.createMany(target, Number(args[0]));
+      case "slow-writes":
+        return this.#getProcess(BigInt(target)).slowDownWrites(() =>
+          this.#pause(BigInt(target), Number(args[0])),
+        );
       case "corrupt-tree":
         return corruptTree(this.#getProcess(BigInt(target)));
       case "corrupt-logs":

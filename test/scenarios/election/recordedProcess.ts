@@ -66,6 +66,21 @@ export class RecordedProcess extends SimulatedProcess {
     this.handleInput(() => this.peer?.leader?.suspendLeaderTimeout());
   }
 
+  /** Makes the preparation of each write, and its application, block this leader. */
+  slowDownWrites(pause: () => void): void {
+    if (this.core === null) throw new Error(`server ${this.sid} is not serving`);
+    const { prep } = this.core;
+    const [prepare, markApplied] = [prep.prepare.bind(prep), prep.changes.markApplied.bind(prep.changes)];
+    replaceMethod(prep, "prepare", (submission, reader) => {
+      pause();
+      return prepare(submission, reader);
+    });
+    replaceMethod(prep.changes, "markApplied", (count) => {
+      pause();
+      markApplied(count);
+    });
+  }
+
   /** Reports backpressure to the learner, as its socket does when the disk falls behind. */
   pauseReading(): void {
     this.handleInput(() => this.#dialingLearner?.setReadPaused(true));

@@ -60,6 +60,21 @@ export class ScriptedClients {
     this.#request(name, OpCode.create, { path, data: null, acl: openAcl, flags });
   }
 
+  /** Creates ephemeral znodes in one multi. */
+  createMany(name: string, count: number): void {
+    const record = {
+      path: "/sequential-ephemeral-znode-",
+      data: null,
+      acl: openAcl,
+      flags: CreateMode.EPHEMERAL_SEQUENTIAL,
+    };
+    this.#request(
+      name,
+      OpCode.multi,
+      Array.from({ length: count }, () => ({ type: OpCode.create, record })),
+    );
+  }
+
   closeSession(name: string): void {
     this.#request(name, OpCode.closeSession, {});
   }

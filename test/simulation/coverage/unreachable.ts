@@ -14,7 +14,6 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
       "onConnected",
       "remove",
     ],
-    "zab/leader/leader.ts": ["suspendLeaderTimeout"],
     "zab/peer/peerDisk.ts": ["drained"],
     "zab/peer/quorumPeer.ts": ["getProposedAddresses"],
     "requests/zooKeeperServer.ts": ["close"],

@@ -13,7 +13,11 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
   "tree/childListCache.ts": { maxCachedLists: [1], minLongListChildren: [1] },
   "requests/zooKeeperServer.ts": { maxExpirationsPerTick: [1] },
   "requests/pipeline/proposalAckTracker.ts": { maxCommitBatch: [1, 3] },
-  "requests/pipeline/writePipeline.ts": { maxZxidCounter: [400, 2000] },
+  "requests/pipeline/writePipeline.ts": {
+    maxZxidCounter: [400, 2000],
+    minLongTaskChanges: [3],
+    minLongTaskMultiBytes: [150],
+  },
   "requests/limits/sessionCloseLimiter.ts": { maxCloseCost: [1, 10] },
   "requests/limits/expensiveReadLimiter.ts": {
     maxCostPerTick: [64],

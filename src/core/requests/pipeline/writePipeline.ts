@@ -17,6 +17,10 @@ import { ProposalAckTracker } from "./proposalAckTracker.ts";
 
 const maxZxidCounter = 0xffffffff;
 
+/** With a tenth of a core, a write of either size takes several hundred milliseconds to prepare or apply. */
+const minLongTaskChanges = 2000;
+const minLongTaskMultiBytes = 128 * 1024;
+
 /** Server ID of a standalone server, which is treated as an ensemble of one. */
 const standaloneSid = 0n;
 
@@ -45,7 +49,10 @@ export class WritePipeline {
     this.#broadcast = new ProposalAckTracker(quorum, (proposal) => {
       assert(!server.isSuperseded, "leader committed a write after being superseded");
       assert(proposal.zxid > server.lastProcessedZxid, "write committed out of zxid order");
-      if (proposal.data !== null) this.#learners?.onCommit(proposal.zxid, proposal.data);
+      if (proposal.data !== null) {
+        this.#learners?.onCommit(proposal.zxid, proposal.data);
+        if (proposal.changeCount >= minLongTaskChanges) this.#learners?.onLongTask();
+      }
       committer.commit(proposal);
     });
   }
@@ -95,6 +102,7 @@ export class WritePipeline {
     largeBytes: number,
   ): Proposal | null {
     assert(!this.#isClosed, "transaction submitted after the write pipeline was closed");
+    if (this.#learners !== null && this.#isLongTask(submission, reader)) this.#learners.onLongTask();
     const { changes } = this.prep;
     const previousChangeCount = changes.size;
     const previousZxid = this.prep.lastZxid;
@@ -119,6 +127,13 @@ export class WritePipeline {
     this.#appendToLog(proposal, op);
     this.#broadcast.propose(proposal);
     return proposal;
+  }
+
+  #isLongTask({ type, sessionId }: Submission, reader: JuteReader): boolean {
+    if (type === OpCode.multi) return reader.remaining >= minLongTaskMultiBytes;
+    return (
+      type === OpCode.closeSession && this.#server.tree.getEphemeralCount(sessionId) >= minLongTaskChanges
+    );
   }
 
   /** The proposals that are not committed yet, oldest first. */

@@ -104,6 +104,7 @@ export class LeaderFixture {
       },
       probeLearner: (handler) => void this.probedLearners.push(handler),
       stopListening: () => undefined,
+      flushLearners: () => undefined,
       writeEpoch: (_kind, _epoch, done) => void this.#pendingDiskOps.push(done),
       openReader: () => this.#openReader(),
       stream: (handler, chunks, onChunkRead, done) => {
