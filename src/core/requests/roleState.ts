@@ -18,6 +18,7 @@ export type RoleState = StandaloneState | LeaderState | LearnerState | ReadOnlyS
 
 /** The components of a server that orders writes and expires sessions. */
 interface ProposerComponents {
+  readonly committer: Committer;
   readonly writePath: WritePipeline;
   readonly writes: LeaderWriteHandler;
   readonly sessionValidator: SessionValidator;
@@ -92,7 +93,7 @@ function createProposerState(role: StandaloneRole | LeaderRole, deps: RoleDeps):
   );
   const { tree, options, clock } = server;
   const containerCleaner = new ContainerCleaner(tree, options, clock, writes.deleteContainer.bind(writes));
-  const components = { writePath, writes, sessionValidator, containerCleaner };
+  const components = { writePath, committer, writes, sessionValidator, containerCleaner };
   if (role.kind === "alone") return { kind: "alone", ...components };
   const linearizableReads = new LinearizableReads(server, reads, role.readBarrier);
   return { kind: "leader", ...components, linearizableReads };

@@ -23,6 +23,8 @@ export interface LeaderRole {
    * `LinearizableReads.onBarrierComplete` and `SessionValidator.advance`.
    */
   readonly readBarrier: ReadBarrier;
+  /** Whether this leader announces session moves, so that its connections may outlive its role. */
+  readonly keepsConnections?: boolean;
   /** Called when a global session starts resuming, before the read barrier that confirms it is requested. */
   readonly onSessionMove?: (sessionId: bigint) => void;
 }

@@ -3,8 +3,14 @@ import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { assert } from "../../util/assert.ts";
 import { copyBytes } from "../../util/slabAllocator.ts";
 import type { Clock } from "../clock.ts";
-import { DisconnectReason, type ClientConnection } from "./clients/clientConnection.ts";
+import {
+  DisconnectReason,
+  type ClientConnection,
+  type HeldRequest,
+  type InFlightWrite,
+} from "./clients/clientConnection.ts";
 import type { MemberClients } from "./clients/memberClients.ts";
+import { Proposal } from "./pipeline/proposal.ts";
 import type { ClientSuspension } from "./serverState.ts";
 import type { DecodedTxn } from "./writes/txnOp.ts";
 import type { ZooKeeperServer } from "./zooKeeperServer.ts";
@@ -14,15 +20,20 @@ export type DropReason =
   "history_replaced" | "leader_role" | "no_proof" | "request_state" | "session_changed" | "timeout";
 
 /**
- * How long a client waits for a new leader, as a fraction of its session timeout, counted from when the old
- * leader last heard from this member. If that leader is still running, the client needs the rest to
- * reconnect.
+ * How long a client waits for a new leader, as a fraction of its session timeout, counted from when a quorum
+ * last heard from this member. If only this member is cut off, the client needs the rest to reconnect.
  */
 const maxWaitRatio = 1 / 3;
 const maxWaitMs = 4000;
 
+/** When a role was last in contact with its quorum, and how long it may lose contact before it ends. */
+export interface QuorumContact {
+  readonly lastMs: number;
+  readonly syncLimitMs: number;
+}
+
 /**
- * The connections of a learner that has lost its leader, until the next role takes them over. No new request
+ * The connections of a member whose role has ended, until the next role takes them over. No new request
  * is executed and no output is sent in between, because the output may describe uncommitted transactions. See
  * docs/design/failover.md for the rules and the safety argument.
  */
@@ -41,11 +52,8 @@ export class SuspendedClients implements ClientSuspension {
   readonly #overflowingConnections = new Set<ClientConnection>();
   readonly #reader = new JuteReader(new Uint8Array(0));
 
-  /**
-   * @param clock The member's clock. The server of a test cluster can have another one.
-   * @param leaderContactMs When the learner sent the last packet that its leader is known to have received.
-   */
-  constructor(server: ZooKeeperServer, clock: Clock, leaderContactMs: number) {
+  /** @param clock The member's clock. The server of a test cluster can have another one. */
+  constructor(server: ZooKeeperServer, clock: Clock, contact: QuorumContact) {
     this.server = server;
     this.#clock = clock;
     this.#dropUnfitConnections();
@@ -56,9 +64,13 @@ export class SuspendedClients implements ClientSuspension {
       if (connection.flushing) this.#releasedLengths.set(connection, connection.out.length);
       connection.flushing = false;
       connection.isOutputHeld = true;
-      const waitMs = Math.min(maxWaitMs, maxWaitRatio * connection.sessionTimeoutMs);
+      // A member that has been cut off for syncLimit disconnects its clients at once, as ZooKeeper does.
+      const waitMs = Math.min(
+        Math.max(maxWaitMs, contact.syncLimitMs),
+        maxWaitRatio * connection.sessionTimeoutMs,
+      );
       const leaseMs = server.leases.getDeadlineMs(connection) - server.clock.monotonicMs;
-      const dueMs = Math.min(leaderContactMs + waitMs, clock.monotonicMs + leaseMs);
+      const dueMs = Math.min(contact.lastMs + waitMs, clock.monotonicMs + Math.min(maxWaitMs, leaseMs));
       this.#deadlines.push({ connection, dueMs });
     }
     this.#deadlines.sort((a, b) => b.dueMs - a.dueMs);
@@ -107,14 +119,24 @@ export class SuspendedClients implements ClientSuspension {
     this.#dropOverflowingConnections();
     const connection = this.server.sessions.get(txn.header.clientId)?.connection ?? null;
     if (connection === null) return false;
-    const write = connection.peek();
-    if (write?.isHeld === false && write.forwardedRequest?.cxid === txn.header.cxid) {
-      this.server.asLearner.writes.onCommit(txn);
-      return true;
-    }
+    if (this.#tryCommit(connection.peek(), txn)) return true;
     // The session has ended or moved, or the write is queued behind a sync and would be submitted again.
     this.#drop(connection, "session_changed");
     return false;
+  }
+
+  #tryCommit(write: HeldRequest | InFlightWrite | null, txn: DecodedTxn): boolean {
+    if (!(write instanceof Proposal)) return false;
+    if (write.isForwarded) {
+      if (write.cxid !== txn.header.cxid) return false;
+      this.server.asLearner.writes.onCommit(txn);
+      return true;
+    }
+    if (write.zxid !== txn.header.zxid) return false;
+    // The former leader's view of pending changes is not updated, because it prepares no further write.
+    write.changeCount = 0;
+    this.server.asLeader.committer.commit(write);
+    return true;
   }
 
   /** Disconnects a client that has resumed its session elsewhere in the new epoch. */
@@ -178,9 +200,9 @@ export class SuspendedClients implements ClientSuspension {
       if (entry.isHeld) {
         entry.seekToBody(this.#reader);
         frames.push(encodeRequest(entry.xid, entry.type, this.#reader.readBytes(this.#reader.remaining)));
-      } else if (entry.isForwarded) {
-        const request = entry.forwardedRequest ?? null;
-        assert(request !== null, "a forwarded request was not retained");
+      } else if (entry.barrierZxid === undefined) {
+        const request = entry.retainedRequest ?? null;
+        assert(request !== null, "a request was not retained");
         frames.push(encodeRequest(request.xid, entry.requestType, request.body));
       }
     }
@@ -190,9 +212,15 @@ export class SuspendedClients implements ClientSuspension {
 
   #dropUnfitConnections(): void {
     for (const connection of Array.from(this.server.connections)) {
-      if (connection.foreignResumeCount !== 0) this.#drop(connection, "session_changed");
+      if (this.#hasSessionChanged(connection)) this.#drop(connection, "session_changed");
       else if (!this.#canKeep(connection)) this.#drop(connection, "request_state");
     }
+  }
+
+  #hasSessionChanged({ session, phase, foreignResumeCount }: ClientConnection): boolean {
+    if (this.server.role.kind === "learner") return foreignResumeCount !== 0;
+    // A leader ignores the requests of a session that it is expiring, and the close may never commit.
+    return phase === "open" && session !== null && (session.closing || session.owner !== this.server);
   }
 
   #canKeep(connection: ClientConnection): boolean {
@@ -207,7 +235,11 @@ export class SuspendedClients implements ClientSuspension {
       // A rejected request has no body, and a write must not gain the credentials that its client added
       // later.
       if (entry.isHeld && entry.err !== 0) return false;
-      if (!entry.isHeld && entry.isForwarded && entry.forwardedRequest?.authIds !== connection.authIds)
+      if (
+        !entry.isHeld &&
+        entry.barrierZxid === undefined &&
+        entry.retainedRequest?.authIds !== connection.authIds
+      )
         return false;
     }
     return true;

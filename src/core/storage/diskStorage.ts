@@ -256,8 +256,9 @@ export class DiskStorage implements ServerStorage {
   }
 
   /**
-   * Removes every transaction after `zxid` from disk. The caller must call `recover` afterward. Returns
-   * false, without removing anything, if the state at `zxid` could not be recovered (see truncation.ts).
+   * Removes every transaction after `zxid` from disk. If the tree or a snapshot is past `zxid`, the caller must
+   * call `recover` afterward. Returns false, without removing anything, if the state at `zxid` could not be
+   * recovered (see truncation.ts).
    */
   async truncateAfter(zxid: bigint): Promise<boolean> {
     await this.drain();
@@ -267,7 +268,7 @@ export class DiskStorage implements ServerStorage {
     const isTruncated = await truncateAfter(this.#deps.fileSystem, dirs, maxJuteLength, zxid);
     if (!isTruncated) return false;
     this.#logWriter.baseZxid = zxid;
-    this.#neededLogs = [];
+    this.#neededLogs = this.#snapshotZxid === zxid ? [] : this.#neededLogs.filter((log) => log.zxid <= zxid);
     return true;
   }
 

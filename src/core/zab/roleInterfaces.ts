@@ -20,7 +20,7 @@ export interface ProposedTxn {
 export interface RoleEndInfo {
   /** The client-facing server, or null if this member never started serving clients in this role. */
   readonly server: ZooKeeperServer | null;
-  /** Logged transactions that have not been applied yet. They are applied before the next election. */
+  /** Logged transactions that have not been applied yet. See `PeerHistory.deferTxns`. */
   readonly uncommitted: readonly ProposedTxn[];
   readonly reason: string;
   /** Whether the in-memory tree differs from the state on disk. */
@@ -83,6 +83,8 @@ export interface RoleListener {
  */
 export interface SyncHistory {
   writeEpoch(kind: EpochKind, epoch: number, done: () => void): void;
+  /** Applies the rest of the log to the tree, because the leader has all of it. This completes at once. */
+  applyDeferredTxns(): void;
   /**
    * Truncates the log, snapshots, and tree after `zxid`. A later snapshot would otherwise restore
    * transactions that were never committed (ZOOKEEPER-4837). `isTruncated` is false if the files do not reach

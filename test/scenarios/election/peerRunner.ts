@@ -36,6 +36,7 @@ const settingFields = [
   "maxTimeToWaitForEpochMs",
   "keepConnections",
   "leaderServes",
+  "force-snapshot",
 ];
 
 /** What a server keeps across restarts. */
@@ -221,6 +222,7 @@ export class PeerRunner {
         maxTimeToWaitForEpochMs: Number(fields.get("maxTimeToWaitForEpochMs") ?? -1),
         keepConnections: fields.get("keepConnections") !== "false",
         leaderServes: fields.get("leaderServes") !== "no",
+        forceSnapshot: fields.has("force-snapshot"),
         reconfigEnabled,
         hasObserverMasters: fields.has("observer-masters"),
         readOnlyModeEnabled: fields.has("read-only"),

@@ -79,7 +79,7 @@ export class ScriptedClients {
     this.#request(name, OpCode.closeSession, {});
   }
 
-  #request(name: string, type: number, body: object): void {
+  #request(name: string, type: Parameters<typeof encodeRequest>[0], body: object): void {
     const connection = this.#connectionByName.get(name);
     if (connection === undefined) throw new Error(`client ${name} has not connected`);
     const xid = ++this.#lastXid;
@@ -87,11 +87,13 @@ export class ScriptedClients {
     this.send(connection, [encodeRequest(type, xid, body)]);
   }
 
-  /** Delivers the frames once the server has handled its current input. */
+  /** Delivers the frames once the server has handled its current input, and is not paused. */
   send(connection: ClientConnection, frames: readonly Uint8Array[]): void {
     const { process } = this.#getLink(connection);
     for (const frame of frames)
-      this.#time.schedule(0, () => process.handleInput(() => process.handleFrame(connection, frame)));
+      this.#time.schedule(Math.max(0, process.pausedUntilMs - this.#time.nowMs), () =>
+        process.handleInput(() => process.handleFrame(connection, frame)),
+      );
   }
 
   receive(connection: ClientConnection, bytes: Uint8Array): void {

@@ -124,6 +124,7 @@ export class LearnerRunner {
         },
         receiveSnapshot: (zxid, done) =>
           this.#startDiskOperation(`memory: load the leader's snapshot ${formatZxid(zxid)}`, done),
+        applyDeferredTxns: () => undefined,
         applyToSnapshot: () => {
           throw new Error("no scenario is large enough to fill the sync buffer");
         },

@@ -25,7 +25,8 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
   },
   "Used only by four-letter commands, the AdminServer, metrics or unit tests": {
     "zab/election/fastLeaderElection.ts": ["logicalClock"],
-    "zab/peer/quorumPeer.ts": ["state", "currentEpoch", "repairCount"],
+    "zab/peer/quorumPeer.ts": ["state", "currentEpoch", "repairCount", "masterSid", "falseAlarm"],
+    "zab/peer/leaderTimeoutBackoff.ts": ["falseAlarm"],
     "requests/listablePath.ts": ["findListablePath"],
     "requests/zooKeeperServer.ts": ["recordFourLetterCommand", "recordFourLetterResponse"],
     "requests/sessions/expiryQueue.ts": ["count"],

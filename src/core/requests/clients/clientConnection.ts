@@ -85,8 +85,8 @@ export class HeldRequest {
 
 const emptyBytes = new Uint8Array(0);
 
-/** What the next role needs to match a forwarded request to its transaction, or to submit it again. */
-export interface ForwardedRequest {
+/** What the next role needs to match a request to its transaction, or to submit it again. */
+export interface RetainedRequest {
   readonly xid: number;
   readonly cxid: number;
   readonly body: Uint8Array;
@@ -103,8 +103,8 @@ export interface InFlightWrite {
   readonly largeBytes: number;
   /** Set if the entry stands for the writes of other connections up to this zxid (`CommitBarriers`). */
   readonly barrierZxid?: bigint;
-  /** Set on a learner that keeps its connections through elections. */
-  readonly forwardedRequest?: ForwardedRequest | null;
+  /** Set on a member that keeps its connections through elections. */
+  readonly retainedRequest?: RetainedRequest | null;
 }
 
 /** Client information that the I/O layer has when it accepts a connection. */

@@ -235,8 +235,12 @@ export class SessionLeases {
     session: Session<ClientConnection>,
   ): void {
     this.#leaderConfirmedMs = Math.max(this.#leaderConfirmedMs, previous.#leaderConfirmedMs);
-    session.touchedMs = previousSession.touchedMs;
-    session.confirmedMs = Math.min(previousSession.confirmedMs, previous.#leaderConfirmedMs);
+    // A leader has no timestamps for its own clients, only their expiry.
+    const confirmedMs = previous.#isLearner
+      ? previousSession.confirmedMs
+      : previousSession.expiryMs - connection.sessionTimeoutMs;
+    session.confirmedMs = Math.min(confirmedMs, previous.#leaderConfirmedMs);
+    session.touchedMs = previous.#isLearner ? previousSession.touchedMs : session.confirmedMs;
     const previousLease = previous.#atRiskLeases.get(connection);
     if (previousLease === undefined) return;
     const lease = { ...previousLease, session, isPaused: false };

@@ -111,7 +111,7 @@ export class LearnerWriteHandler implements WriteHandler {
     const pendingWrite = Proposal.createForwarded(sessionId, cxid, type, connection, receivedMs, largeBytes);
     pendingWrite.xid = xid;
     if (this.#leader.keepsConnections === true)
-      pendingWrite.forwardedRequest = { xid, cxid, body: copyToSlab(body), authIds };
+      pendingWrite.retainedRequest = { xid, cxid, body: copyToSlab(body), authIds };
     pendingWrite.localError = this.#localSessionHandler?.upgradeIfNeeded(this, connection, type, body) ?? 0;
     connection.enqueue(pendingWrite);
     this.#server.leases.onRequestWaiting(connection);

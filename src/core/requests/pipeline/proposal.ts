@@ -1,5 +1,5 @@
 import { assert } from "../../../util/assert.ts";
-import type { ClientConnection, ForwardedRequest, InFlightWrite } from "../clients/clientConnection.ts";
+import type { ClientConnection, RetainedRequest, InFlightWrite } from "../clients/clientConnection.ts";
 import type { TxnContext } from "../writes/applyTxn.ts";
 import { createErrorOp, type TxnOp } from "../writes/txnOp.ts";
 
@@ -47,7 +47,7 @@ export class Proposal implements TxnContext, InFlightWrite {
    * it regardless of the transaction's result.
    */
   localError = 0;
-  forwardedRequest: ForwardedRequest | null = null;
+  retainedRequest: RetainedRequest | null = null;
 
   /** The cost that `SessionCloseLimiter` charges for a closeSession, or 0 for any other write. */
   closeCost = 0;

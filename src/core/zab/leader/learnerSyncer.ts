@@ -102,6 +102,8 @@ export interface SyncSource {
   isPendingVoter?(sid: bigint): boolean;
   /** Whether the learner keeps connections, in which case it is only a few seconds behind. */
   hasSuspendedClients?(learner: LearnerHandler): boolean;
+  /** Returns an earlier zxid than the learner's last one if the learner is known to diverge right after it. */
+  getRetainedZxid?(learner: LearnerHandler): bigint;
   /** Called when the sync begins. The learner discards any transactions after `committedZxid`. */
   onSyncStart?(learner: LearnerHandler, committedZxid: bigint): void;
   /** Called when every commit has been queued for the learner, just before NEWLEADER. */
@@ -168,13 +170,14 @@ export class LearnerSyncer {
   /** Sends everything that the learner is missing after `learner.peerZxid`, followed by NEWLEADER. */
   startSync(learner: LearnerHandler): void {
     learner.transitionTo("syncing", this.#nowMs());
-    const { sid, peerZxid } = learner;
+    const { sid } = learner;
+    const peerZxid = this.#getRetainedZxid(learner);
     const { committedLog, forceSnapshot } = this.#options;
     const minZxid = committedLog.minZxid ?? this.#source.getLastProcessedZxid();
     const retry = this.#retryBySid.get(sid);
     this.#retryBySid.delete(sid);
     if (forceSnapshot || peerZxid >= minZxid || retry?.kind === "SNAP") return this.#sendSync(learner, null);
-    const hasSavedSnapshot = retry !== undefined && retry.peerZxid !== peerZxid;
+    const hasSavedSnapshot = retry !== undefined && retry.peerZxid !== learner.peerZxid;
     const isAnySize = hasSavedSnapshot || this.#source.hasSuspendedClients?.(learner) === true;
     this.#getReader(learner, peerZxid).canServeDiff(peerZxid, minZxid, isAnySize, (canServe) => {
       if (learner.isClosed) return;
@@ -214,6 +217,10 @@ export class LearnerSyncer {
     this.#retryBySid.set(sid, { kind, peerZxid });
   }
 
+  #getRetainedZxid(learner: LearnerHandler): bigint {
+    return this.#source.getRetainedZxid?.(learner) ?? learner.peerZxid;
+  }
+
   #getReader(learner: LearnerHandler, afterZxid: bigint): HistoryReader {
     const reader = this.#readerByLearner.get(learner) ?? this.#history.openReader(afterZxid);
     this.#readerByLearner.set(learner, reader);
@@ -228,8 +235,12 @@ export class LearnerSyncer {
   #sendSync(learner: LearnerHandler, checkedZxid: bigint | null): void {
     const { committedLog, forceSnapshot } = this.#options;
     const lastProcessedZxid = this.#source.getLastProcessedZxid();
-    const plan = planSync(learner.peerZxid, { lastProcessedZxid, committedLog, forceSnapshot, checkedZxid });
-    const { kind, zxid, startZxid, loggedZxid } = plan;
+    const retainedZxid = this.#getRetainedZxid(learner);
+    const plan = planSync(retainedZxid, { lastProcessedZxid, committedLog, forceSnapshot, checkedZxid });
+    const { startZxid, loggedZxid } = plan;
+    // DIFFERS: ZooKeeper sends a snapshot instead of this TRUNC once it has committed a transaction.
+    const mustTruncate = plan.kind === "DIFF" && retainedZxid !== learner.peerZxid;
+    const { kind, zxid } = mustTruncate ? ({ kind: "TRUNC", zxid: retainedZxid } as const) : plan;
     const isVoter = learner.isParticipant || this.#source.isPendingVoter?.(learner.sid) === true;
     const rejectionReason = this.#throttler.tryAcquire(learner, kind === "SNAP" ? "SNAP" : "DIFF", isVoter);
     if (rejectionReason !== null) {

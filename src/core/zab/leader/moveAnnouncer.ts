@@ -48,6 +48,11 @@ export class MoveAnnouncer {
     return this.#reportByLearner.get(learner)?.hasSuspendedClients === true;
   }
 
+  /** Whether the learner has served in the epoch from which this leader has its history. */
+  hasServedPreviousEpoch(learner: LearnerHandler): boolean {
+    return this.#isForPreviousEpoch(this.#reportByLearner.get(learner));
+  }
+
   /**
    * Starts the epoch. A quorum has seen each confirmed move of the previous epoch, so the highest count in
    * any quorum includes all of them.

@@ -272,7 +272,7 @@ export class LearnerSync {
     return this.#isReceivingSnapshot;
   }
 
-  /** The zxid of the last transaction in the log and the tree. */
+  /** The zxid of the last transaction in the log. */
   get lastLoggedZxid(): bigint {
     return this.#lastLoggedZxid;
   }
@@ -444,7 +444,7 @@ export class LearnerSync {
       );
     switch (type) {
       case PacketType.DIFF:
-        return;
+        return this.#history.applyDeferredTxns();
       case PacketType.TRUNC:
         return this.#truncate(zxid);
       case PacketType.SNAP:

@@ -1,6 +1,6 @@
 import type { MoveCount, MoveReport, MoveSummary } from "../../../../protocol/records/extensions.ts";
 import type { Clock } from "../../clock.ts";
-import { dropConnection, SuspendedClients } from "../../requests/suspendedClients.ts";
+import { dropConnection, SuspendedClients, type QuorumContact } from "../../requests/suspendedClients.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { ConnectionRetention } from "../roleInterfaces.ts";
 import type { PeerData } from "./peerData.ts";
@@ -9,7 +9,7 @@ import type { PeerData } from "./peerData.ts";
  * Decides whether a member's client connections survive an election (zabra.keepConnections). See
  * docs/design/failover.md.
  *
- *     learner role ends -> suspended -> prepareRole -> resumeClients, or dropped at any point before that
+ *     role ends -> suspended -> prepareRole -> resumeClients, or dropped at any point before that
  */
 export class ConnectionKeeper implements ConnectionRetention {
   readonly #data: PeerData;
@@ -34,14 +34,13 @@ export class ConnectionKeeper implements ConnectionRetention {
     this.#data.suspendedClients?.tick();
   }
 
-  /**
-   * Suspends the clients of a role that has ended, or disconnects them.
-   * @param leaderContactMs See `Learner.leaderContactMs`.
-   */
-  onRoleEnd(server: ZooKeeperServer, isDirty: boolean, leaderContactMs: number): void {
-    const isLearner = server.role.kind === "learner";
-    if (isLearner && !isDirty && this.#moves !== null) {
-      this.#data.suspendedClients = new SuspendedClients(server, this.#clock, leaderContactMs);
+  /** Suspends the clients of a role that has ended, or disconnects them. */
+  onRoleEnd(server: ZooKeeperServer, isDirty: boolean, contact: QuorumContact): void {
+    // Such a leader has discarded writes, or may have replaced its tree for a restore.
+    const isRetiredLeader =
+      server.role.kind === "leader" && (server.writePath.isClosed || server.isSuperseded);
+    if (!isRetiredLeader && !isDirty && this.#moves !== null) {
+      this.#data.suspendedClients = new SuspendedClients(server, this.#clock, contact);
       const { size } = server.clients.connections;
       if (size > 0)
         this.#report(
@@ -51,9 +50,9 @@ export class ConnectionKeeper implements ConnectionRetention {
       return;
     }
     server.stopped = true;
-    const learnerReason = isDirty ? "history_replaced" : "no_proof";
+    const reason = isDirty ? "history_replaced" : "no_proof";
     for (const connection of Array.from(server.connections))
-      dropConnection(server, connection, isLearner ? learnerReason : "leader_role");
+      dropConnection(server, connection, isRetiredLeader ? "leader_role" : reason);
   }
 
   reportMoves(leaderEpoch: number | null): MoveReport {

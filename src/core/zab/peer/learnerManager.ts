@@ -103,7 +103,7 @@ export class LearnerManager {
     const { options, io, config, history, clock, role, voters, roleListener } = this.#deps;
     const { sid, tickTimeMs, initLimit, syncLimit, connectLimit, connectDelayMs, maxJuteLength } = options;
     const { isParticipant, committed, lastSeen } = config;
-    const { epochs, lastZxid } = history.data;
+    const { epochs } = history.data;
     const master = this.#findMaster(leaderSid);
     const state = isParticipant ? "FOLLOWING" : "OBSERVING";
     const masterSuffix = master.port === "quorum" ? "" : `, syncing from observer master ${master.sid}`;
@@ -120,7 +120,7 @@ export class LearnerManager {
         isPendingVoter: !isParticipant && lastSeen.votingMembers.has(sid),
         acceptedEpoch: epochs.accepted,
         currentEpoch: epochs.current,
-        lastLoggedZxid: lastZxid,
+        lastLoggedZxid: history.lastLoggedZxid,
         needsSnapshot: history.needsSnapshot || !history.canTruncate,
         hasAbstained,
         // A designated leader has logged at least the reconfiguration.
@@ -224,8 +224,10 @@ export class LearnerManager {
     if (epoch === 0 || currentEpoch < 0 || currentEpoch === epoch) return false;
     const { sid } = options;
     if (config.committed.votingMembers.has(sid) || !config.lastSeen.votingMembers.has(sid)) return false;
-    const { epochs, lastZxid } = history.data;
-    return isMoreRecent({ currentEpoch: epochs.current, lastZxid }, this.#electedLeaderState);
+    return isMoreRecent(
+      { currentEpoch: history.data.epochs.current, lastZxid: history.lastLoggedZxid },
+      this.#electedLeaderState,
+    );
   }
 
   /** Stops following or observing on server shutdown. No further election is started. */

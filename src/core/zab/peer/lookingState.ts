@@ -294,14 +294,14 @@ export class LookingState {
   }
 
   #getElectionState(): ElectionState {
-    const { options, config, history, learnerManager, commitTracker } = this.#deps;
+    const { options, config, history, learnerManager } = this.#deps;
     const { data, needsSnapshot } = history;
     const state = { sid: options.sid, isParticipant: config.isParticipant, dataLoss: data.dataLoss };
     const missingTree = encodeMissingTree(state.dataLoss);
     if (missingTree !== null) return { ...state, ...missingTree };
     return {
       ...state,
-      lastLoggedZxid: commitTracker.lastLoggedZxid,
+      lastLoggedZxid: history.lastLoggedZxid,
       currentEpoch: BigInt(data.epochs.current),
       isSuspect: needsSnapshot,
       hasOverride: data.hasOverride,

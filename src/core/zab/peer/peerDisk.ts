@@ -200,6 +200,14 @@ export class PeerDisk {
     });
   }
 
+  /** Like `truncate`, but keeps the tree. Neither the tree nor a snapshot may be past `zxid`. */
+  truncateLog(zxid: bigint, done: (isTruncated: boolean) => void): void {
+    this.#enqueue(async () => {
+      const isTruncated = await this.#storage.truncateAfter(zxid);
+      this.#listener.handleInput(() => done(isTruncated));
+    });
+  }
+
   saveSnapshot(zxid: bigint, done: () => void): void {
     this.#enqueue(async () => {
       const { tree, timeouts } = this.#data;

@@ -1,7 +1,6 @@
 import { assert } from "../../../util/assert.ts";
 import { LargeSet } from "../../../util/largeCollections.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
-import type { ProposedTxn } from "../roleInterfaces.ts";
 import type { PeerData } from "./peerData.ts";
 import type { PeerDisk } from "./peerDisk.ts";
 import type { PeerIo } from "./peerIo.ts";
@@ -112,7 +111,7 @@ export class ReadOnlyService {
   }
 }
 
-type CommitTrackerData = Pick<PeerData, "lastZxid" | "apply">;
+type CommitTrackerData = Pick<PeerData, "lastZxid">;
 type CommittedZxidStore = Pick<PeerDisk, "readCommittedZxid" | "writeCommittedZxid">;
 type EstablishedServer = Pick<ZooKeeperServer, "lastProcessedZxid">;
 
@@ -122,7 +121,7 @@ const checkIntervalMs = 250;
 /**
  * Tracks whether the tree contains only committed transactions, which read-only mode requires. When the
  * server stops leading, following or observing, the uncommitted tail of the log is not applied to the tree
- * until the next election has finished.
+ * (`PeerHistory.deferTxns`).
  *
  * A restart replays the entire log, which does not record commits. The last committed zxid is therefore
  * persisted to a file whenever writes pause, and at shutdown. The replayed tree is committed if it ends at
@@ -137,12 +136,11 @@ export class CommitTracker {
   /** The most recent zxid at which the tree was known to contain only committed transactions. */
   #committedZxid: bigint | null = null;
   #persistedZxid: bigint | null = null;
-  #uncommitted: readonly ProposedTxn[] = [];
   /** The client-facing server, or null unless this member is serving as a leader or learner. */
   #server: EstablishedServer | null = null;
   #nextCheckMs = Number.POSITIVE_INFINITY;
 
-  /** @param isEnabled Whether read-only mode is enabled. If not, nothing is deferred or stored. */
+  /** @param isEnabled Whether read-only mode is enabled. If not, nothing is stored. */
   constructor(isEnabled: boolean, data: CommitTrackerData, disk: CommittedZxidStore) {
     this.#isEnabled = isEnabled;
     this.#data = data;
@@ -152,16 +150,6 @@ export class CommitTracker {
   get isTreeCommitted(): boolean {
     const { lastZxid } = this.#data;
     return lastZxid === 0n || lastZxid === this.#committedZxid;
-  }
-
-  /**
-   * The last zxid in the log, including deferred transactions. Elections use this zxid instead of the tree's
-   * zxid.
-   */
-  get lastLoggedZxid(): bigint {
-    const { lastZxid } = this.#data;
-    const deferredZxid = this.#uncommitted.at(-1)?.zxid ?? lastZxid;
-    return deferredZxid > lastZxid ? deferredZxid : lastZxid;
   }
 
   get nextDueMs(): number {
@@ -203,24 +191,6 @@ export class CommitTracker {
     this.#store();
     this.#server = null;
     this.#nextCheckMs = Number.POSITIVE_INFINITY;
-  }
-
-  /**
-   * Defers applying uncommitted transactions until the next election ends. If read-only mode is disabled,
-   * applies them immediately.
-   */
-  deferTxns(uncommitted: readonly ProposedTxn[]): void {
-    this.#uncommitted = uncommitted;
-    if (!this.#isEnabled) this.applyDeferredTxns();
-  }
-
-  /**
-   * Applies the deferred transactions, so that the tree matches the log before this server starts leading or
-   * following.
-   */
-  applyDeferredTxns(): void {
-    for (const proposal of this.#uncommitted) this.#data.apply(proposal);
-    this.#uncommitted = [];
   }
 
   #update(): void {

@@ -91,9 +91,11 @@ export class SilentLeaderDetector {
     const { options, config, clock, role, voters } = this.#deps;
     if (options.leaderTimeoutMs === 0) return;
     if (preVote.kind === "preVoteRequest" && !this.#isProbingDisk) this.#replyToPreVote(sid, preVote);
-    const { learner } = role;
-    if (learner === null || !config.committed.votingMembers.has(sid)) return;
+    if (!config.committed.votingMembers.has(sid)) return;
+    const { leader, learner } = role;
     const nowMs = clock.monotonicMs;
+    if (leader !== null) voters.update(sid).process.preVotes = { firstMs: nowMs, lastMs: nowMs };
+    if (learner === null) return;
     const isLeading = preVote.state === PeerState.LEADING && preVote.peerEpoch === BigInt(learner.epoch);
     if (isLeading && sid === this.#deps.election.currentVote.leader) {
       this.#leaderAnsweredMs = nowMs;
@@ -105,6 +107,20 @@ export class SilentLeaderDetector {
     if (preVote.peerEpoch > learner.epoch && this.#getPreVoteCount(learner) >= preVotesUntilTimeout)
       this.#leave(learner, `server ${sid} has a newer leader`);
     else this.#leaveIfQuorumAgrees(learner);
+  }
+
+  /**
+   * A leader has been replaced if a quorum has just suspected it, and its followers have left. Its clients
+   * would otherwise wait for its next quorum check.
+   */
+  stepDownIfReplaced(): void {
+    const { options, config, clock, role, voters } = this.#deps;
+    if (role.leader === null) return;
+    const recentMs = clock.monotonicMs - options.leaderTimeoutMs;
+    const sids = voters.filter(
+      ({ process }) => process.preVotes !== null && process.preVotes.lastMs > recentMs,
+    );
+    if (config.committed.containsQuorum(new Set(sids))) role.leader.checkQuorum();
   }
 
   /**

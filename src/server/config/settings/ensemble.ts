@@ -192,7 +192,7 @@ export const electionSettings = {
     default: true,
     addedIn: "Zabra",
     description:
-      "Whether the clients of followers and observers [keep their connections](../design/failover.md) " +
+      "Whether the clients of running members [keep their connections](../design/failover.md) " +
       "through an election, and a stopping member first answers its writes in flight. If `false`, both " +
       "disconnect the clients at once, as in ZooKeeper. Test servers default to `false`.",
   },

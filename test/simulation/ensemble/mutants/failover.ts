@@ -11,7 +11,7 @@ function replace(file: string, before: string, after: string): Mutant {
 export const failoverMutants: Mutants = {
   "general: a kept connection ignores the session moves that its member has seen": replace(
     suspendedClientsFile,
-    "connection.foreignResumeCount !== 0",
+    "foreignResumeCount !== 0",
     "false",
   ),
   "general: a member keeps connections although it has missed a session move": replace(
@@ -38,6 +38,41 @@ export const failoverMutants: Mutants = {
     'this.data.dropSuspendedClients("history_replaced");',
     "",
   ),
+  "general: a former leader keeps the connection of a session that has moved": replace(
+    suspendedClientsFile,
+    " || session.owner !== this.server",
+    "",
+  ),
+  "general: a former leader keeps the connection of a session that it is expiring": replace(
+    suspendedClientsFile,
+    "session.closing || ",
+    "",
+  ),
+  "general: a former leader takes any transaction of a session for its oldest write": replace(
+    suspendedClientsFile,
+    "if (write.zxid !== txn.header.zxid) return false;",
+    "",
+  ),
+  "general: a former leader does not submit its truncated writes again": replace(
+    suspendedClientsFile,
+    "} else if (entry.barrierZxid === undefined) {",
+    "} else if (entry.isForwarded) {",
+  ),
+  "general: a former leader's lease starts anew in its next role": replace(
+    "requests/clients/sessionLeases.ts",
+    "session.confirmedMs = Math.min(confirmedMs, previous.#leaderConfirmedMs);",
+    "session.confirmedMs = previous.#isLearner ? Math.min(confirmedMs, previous.#leaderConfirmedMs) : this.#state.clock.monotonicMs;",
+  ),
+  "general: a truncation of the log leaves its transactions to be applied": replace(
+    "zab/peer/peerTxnHistory.ts",
+    "txns.filter((txn) => txn.zxid <= zxid)",
+    "txns",
+  ),
+  "general: a learner that diverges in the previous epoch gets a DIFF without a TRUNC": replace(
+    "zab/leader/learnerSyncer.ts",
+    'plan.kind === "DIFF" && retainedZxid !== learner.peerZxid',
+    "false",
+  ),
   // Three rules protect this case, so the mutant must break all of them.
   "general: connections are kept within one epoch": {
     patches: [
@@ -62,14 +97,14 @@ export const failoverMutants: Mutants = {
   ),
   "general: a resubmitted write gains the credentials that its client added later": replace(
     suspendedClientsFile,
-    "entry.forwardedRequest?.authIds !== connection.authIds",
+    "entry.retainedRequest?.authIds !== connection.authIds",
     "false",
   ),
   "general: a suspended connection has no deadline, and its pings are answered": {
     patches: [
       {
         file: suspendedClientsFile,
-        before: "Math.min(leaderContactMs + waitMs, clock.monotonicMs + leaseMs)",
+        before: "Math.min(contact.lastMs + waitMs, clock.monotonicMs + Math.min(maxWaitMs, leaseMs))",
         after: "Infinity",
       },
       {

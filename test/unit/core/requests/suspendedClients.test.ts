@@ -13,7 +13,10 @@ function createOp(path: string, ephemeral = false, data: Uint8Array | null = nul
 }
 
 function suspend({ server, clock }: LearnerHarness, contactAgeMs = 0): SuspendedClients {
-  return new SuspendedClients(server, clock, clock.monotonicMs - contactAgeMs);
+  return new SuspendedClients(server, clock, {
+    lastMs: clock.monotonicMs - contactAgeMs,
+    syncLimitMs: 10_000,
+  });
 }
 
 /** Opens a session with a timeout of 10 s and an ephemeral znode. */
@@ -82,7 +85,9 @@ describe("SuspendedClients", () => {
     const harness = new LearnerHarness();
     openLockHolder(harness);
     const memberClock = { monotonicMs: 5000, wallMs: 0 };
-    expect(new SuspendedClients(harness.server, memberClock, 5000).nextDueMs).to.be.closeTo(8333, 1);
+    expect(
+      new SuspendedClients(harness.server, memberClock, { lastMs: 5000, syncLimitMs: 10_000 }).nextDueMs,
+    ).to.be.closeTo(8333, 1);
   });
 
   it("continues a lease that needs renewal, and closes the connection if the next role does not renew it", () => {

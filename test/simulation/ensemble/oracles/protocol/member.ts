@@ -83,7 +83,11 @@ export class Member {
   /** Returns the position on disk, or the position in memory if a fault has changed the files. */
   readPosition(): Position {
     const { data } = this.process;
-    if (this.hasUnreliableFiles && data !== null) return { epoch: data.epochs.current, zxid: data.lastZxid };
+    if (this.hasUnreliableFiles && data !== null)
+      return {
+        epoch: data.epochs.current,
+        zxid: this.process.peer?.historyView?.lastLoggedZxid ?? data.lastZxid,
+      };
     return { epoch: this.durable.readEpoch("currentEpoch"), zxid: this.durable.readLastZxid() };
   }
 

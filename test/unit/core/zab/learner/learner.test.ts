@@ -28,6 +28,7 @@ function createLearner(
     receiveSnapshot: (_zxid, callback) => pendingDiskOps.push(callback),
     applyToSnapshot: failIfCalled,
     saveSnapshot: (_zxid, _committedTxns, callback) => pendingDiskOps.push(callback),
+    applyDeferredTxns: () => undefined,
     logAndApply: (committedTxns, callback) => {
       for (const txn of committedTxns) append(txn);
       pendingDiskOps.push(callback);

@@ -48,6 +48,7 @@ class TestLearner {
         applyToSnapshot: (committedTxns) => this.actions.push(`apply ${formatZxids(committedTxns)}`),
         saveSnapshot: (zxid, committedTxns, done) =>
           startDiskOp(`disk: ${formatZxids(committedTxns)} applied, snapshot ${toHex(zxid)}`, done),
+        applyDeferredTxns: () => undefined,
         logAndApply: (committedTxns, done) => startDiskOp(`disk: log ${formatZxids(committedTxns)}`, done),
       },
       {

@@ -1,14 +1,10 @@
 import { expect } from "chai";
 import { CommitTracker } from "../../../../../src/core/zab/peer/readOnlyMode.ts";
-import type { ProposedTxn } from "../../../../../src/core/zab/roleInterfaces.ts";
 
 class TestPeer {
   readonly storedZxids: bigint[] = [];
   readonly server = { lastProcessedZxid: 5n };
-  readonly data = {
-    lastZxid: 5n,
-    apply: ({ zxid }: ProposedTxn): void => void (this.data.lastZxid = zxid),
-  };
+  readonly data = { lastZxid: 5n };
   readonly commitTracker: CommitTracker;
 
   constructor(isEnabled = true, storedZxid: bigint | null = null) {
@@ -23,19 +19,18 @@ class TestPeer {
     this.data.lastZxid = this.server.lastProcessedZxid = zxid;
   }
 
-  /** Simulates a server that joins a quorum and then loses it, leaving zxid 6 logged but uncommitted. */
+  /** Simulates a server that joins a quorum and then loses it. */
   loseQuorum(): this {
     this.commitTracker.onEstablished(this.server, 0);
     this.commitTracker.onRoleEnd();
-    this.commitTracker.deferTxns([{ zxid: 6n, data: new Uint8Array(0) }]);
     return this;
   }
 }
 
 describe("CommitTracker", () => {
-  it("includes uncommitted transactions in lastLoggedZxid without applying them", () => {
-    const { commitTracker, data, storedZxids } = new TestPeer().loseQuorum();
-    expect([data.lastZxid, commitTracker.lastLoggedZxid, storedZxids]).to.deep.equal([5n, 6n, [5n]]);
+  it("treats the tree as committed when a role ends, and stores its zxid", () => {
+    const { commitTracker, storedZxids } = new TestPeer().loseQuorum();
+    expect(storedZxids).to.deep.equal([5n]);
     expect(commitTracker.isTreeCommitted).to.equal(true);
   });
 
@@ -47,7 +42,7 @@ describe("CommitTracker", () => {
 
   it("does not treat the tree as committed if synchronization with a new leader is interrupted", () => {
     const { commitTracker, data } = new TestPeer().loseQuorum();
-    commitTracker.applyDeferredTxns();
+    data.lastZxid = 6n;
     commitTracker.onRoleEnd();
     expect([data.lastZxid, commitTracker.isTreeCommitted]).to.deep.equal([6n, false]);
   });
@@ -76,9 +71,8 @@ describe("CommitTracker", () => {
     expect(storedZxids).to.deep.equal([7n]);
   });
 
-  it("applies uncommitted transactions immediately if read-only mode is disabled", () => {
-    const { data, storedZxids } = new TestPeer(false).loseQuorum();
-    expect([data.lastZxid, storedZxids]).to.deep.equal([6n, []]);
+  it("stores nothing if read-only mode is disabled", () => {
+    expect(new TestPeer(false).loseQuorum().storedZxids).to.deep.equal([]);
   });
 
   it("treats an empty tree as committed, and does not store its zxid", () => {
@@ -86,12 +80,6 @@ describe("CommitTracker", () => {
     peer.commit(0n);
     expect(peer.commitTracker.isTreeCommitted).to.equal(true);
     expect(peer.loseQuorum().storedZxids).to.deep.equal([]);
-  });
-
-  it("reports the zxid of the tree if a restore has passed the deferred transactions", () => {
-    const { commitTracker, data } = new TestPeer().loseQuorum();
-    data.lastZxid = 9n;
-    expect(commitTracker.lastLoggedZxid).to.equal(9n);
   });
 
   it("checks for a pause only when the interval has passed", () => {

@@ -22,12 +22,13 @@ function setUp(canLeaderServe = true) {
     const connections = Object.assign(clientCount === null ? [{ session: {} }] : [], { close: noop });
     const server = {
       role: { kind },
+      writePath: { isClosed: true },
       connections,
       clients: { connections: { size: clientCount } },
       recorder: { holdAuditLog: () => events.push("suspend") },
       metrics: { sets: { electionConnections: { add: (reason: string) => events.push(`drop: ${reason}`) } } },
     };
-    keeper.onRoleEnd(stub(server), isDirty, 0);
+    keeper.onRoleEnd(stub(server), isDirty, { lastMs: 0, syncLimitMs: 10_000 });
   }
   return { keeper, data, events, endRole };
 }
@@ -45,7 +46,7 @@ describe("ConnectionKeeper", () => {
       });
     });
 
-  it("disconnects the clients of a leader, and of a learner whose history was replaced", () => {
+  it("disconnects the clients of a leader that has closed its write pipeline, and of a learner whose history was replaced", () => {
     const { events, endRole } = setUp();
     endRole("leader");
     endRole("learner", true);

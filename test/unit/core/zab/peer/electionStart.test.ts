@@ -38,7 +38,7 @@ function setUp({
         reconfigEnabled: true,
       },
       config: { isParticipant, electionConfigs: { committed: createConfig(members), lastSeen: null } },
-      history: { data, needsSnapshot, isSettled: true },
+      history: { data, needsSnapshot, isSettled: true, lastLoggedZxid: 0n },
       io: {
         report: (level: string) => level === "warn" && events.push("warn"),
         network: { notify: noop },
@@ -52,7 +52,7 @@ function setUp({
       voters: new VoterTable(),
       learnerManager: { isAhead, onCandidacy: () => events.push("early candidate") },
       electionMetrics: { onElectionStart: () => events.push("start"), onElectionEnd: noop },
-      commitTracker: { lastLoggedZxid: 0n, isTreeCommitted: true },
+      commitTracker: { isTreeCommitted: true },
     }),
     () => 0.5,
     stub(listener),

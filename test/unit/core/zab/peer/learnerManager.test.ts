@@ -35,6 +35,7 @@ function setUp() {
     },
     config: { isParticipant: true, committed: config, lastSeen: config },
     history: {
+      lastLoggedZxid: 0n,
       data: { epochs: { accepted: 2, current: 1 }, lastZxid: 0n, corruption: null },
       canTruncate: true,
       receiveSnapshot: noop,
