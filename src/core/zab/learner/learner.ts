@@ -102,6 +102,11 @@ export class LearnerBroadcast {
     return this.#pendingProposals.first()?.zxid ?? null;
   }
 
+  /** The zxid of the oldest proposal that is not on disk, or null if there is none. */
+  get oldestUnloggedZxid(): bigint | null {
+    return this.#unackedZxids.at(0) ?? null;
+  }
+
   /** Returns the uncommitted transactions that are logged or being logged, in order. */
   getUncommittedTxns(): readonly ProposedTxn[] {
     return [...this.#pendingProposals];
@@ -248,7 +253,7 @@ export class LearnerBroadcast {
 const emptyBytes = new Uint8Array(0);
 
 /**
- * Detects proposals that are slow to commit. It samples the oldest proposal only on each PING, so it adds no
+ * Detects proposals that are slow to commit, or to be logged. It samples the oldest proposal only on each PING, so it adds no
  * per-write overhead.
  */
 export class CommitDelayTracker {
@@ -348,11 +353,6 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   /** The timeout that the leader has announced, or 0 if it has announced none. */
   leaderTimeoutMs = 0;
   keepsConnections = false;
-  /**
-   * When this server sent the last packet that the leader is known to have received. Only updated if
-   * `keepsConnections` is true.
-   */
-  leaderContactMs = -Infinity;
   readonly master: LearnerMaster;
   readonly #history: LearnerHistory;
   readonly #network: LearnerNetwork;
@@ -364,6 +364,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   readonly #digestChecker: DigestChecker;
   readonly #reader = new JuteReader(new Uint8Array(0));
   readonly #commitDelayTracker = new CommitDelayTracker();
+  readonly #logDelayTracker = new CommitDelayTracker();
   #broadcast: LearnerBroadcast | null = null;
   #server: ZooKeeperServer | null = null;
   #dialAttempts = 0;
@@ -380,6 +381,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   #epochReceivedMs = 0;
   #progressReportedMs = 0;
   #echoSentMs = -Infinity;
+  #echoedMs = -Infinity;
 
   constructor(
     state: LearnerState,
@@ -450,6 +452,16 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   /** When data was last received from the leader, or Infinity while this server is not reading. */
   get silentSinceMs(): number {
     return this.#isReadPaused ? Infinity : this.#lastReceivedMs;
+  }
+
+  /**
+   * When this server last took part in the ensemble: it sent a packet that the leader is known to have received,
+   * and its disk kept up. Only valid if `keepsConnections` is true.
+   */
+  get leaderContactMs(): number {
+    const nowMs = this.#nowMs();
+    const logDelayMs = this.#logDelayTracker.getDelayMs(this.#broadcast?.oldestUnloggedZxid ?? null, nowMs);
+    return Math.min(this.#echoedMs, nowMs - logDelayMs);
   }
 
   /** How long the oldest proposal has been waiting for its commit, in ms. See `LearnerConnectivity`. */
@@ -599,7 +611,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   ): void {
     assert(this.#server === null, "learner is already serving");
     this.keepsConnections = moves !== null;
-    this.leaderContactMs = this.#epochReceivedMs;
+    this.#echoedMs = this.#epochReceivedMs;
     this.retention?.prepareRole(moves && { epoch: this.epoch, count: moves.count }, moves, false);
     const server = this.#listener.onEstablished({ kind: "learner", leader: this }, this.#sync.epoch);
     this.#server = server;
@@ -660,6 +672,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
 
   onPing(zxid: bigint, data: PingData | null): void {
     this.#commitDelayTracker.sample(this.#broadcast?.oldestZxid ?? null, this.#nowMs());
+    this.#logDelayTracker.sample(this.#broadcast?.oldestUnloggedZxid ?? null, this.#nowMs());
     this.leases?.onPing(zxid, data !== null);
     if (this.keepsConnections && this.#nowMs() - this.#echoSentMs >= minEchoIntervalMs) {
       this.#echoSentMs = this.#nowMs();
@@ -677,7 +690,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   }
 
   onEcho(sentMs: number): void {
-    this.leaderContactMs = sentMs;
+    this.#echoedMs = sentMs;
   }
 
   onSessionMove(sessionId: bigint): void {
