@@ -7,6 +7,7 @@ import { markLogsLost } from "../../core/storage/logDirectoryId.ts";
 import { delay, monotonicMs } from "../../node/realTime.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { buildStorageOptions } from "../../server/config/storageConfig.ts";
+import { watchMounts } from "../../server/disk/dataDirMountCheck.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import type { Log } from "../../server/log/logger.ts";
 import type { ServerExit } from "../../server/runtime/lifecycle.ts";
@@ -49,6 +50,7 @@ export class RestartingMember implements RunningServer {
   #neededFiles: readonly string[] = [];
   #pendingSave: Promise<void> | null = null;
   #restartDelayMs = probeIntervalMs;
+  #findUnmountedVolume: () => string | undefined = () => undefined;
 
   constructor(config: ServerConfig, log: Log, startServer: StartServer) {
     this.#storageDirs = buildStorageOptions(config).dirs;
@@ -83,6 +85,7 @@ export class RestartingMember implements RunningServer {
     this.#tree = null;
     this.#neededFiles = [];
     this.#server = await this.#startServer(isRestart, (tree) => (this.#tree = tree));
+    this.#findUnmountedVolume = watchMounts(this.#dirs);
   }
 
   async #supervise(): Promise<ServerExit> {
@@ -137,8 +140,19 @@ export class RestartingMember implements RunningServer {
 
   async #restart(): Promise<void> {
     const { signal } = this.#stopController;
-    for (let lastReason = ""; ;) {
+    let lastReason = "";
+    const reportWait = (reason: string): void => {
+      if (reason !== lastReason) this.#log.error(`still waiting for the disk: ${reason}`);
+      lastReason = reason;
+    };
+    for (;;) {
       await delay(this.#restartDelayMs, undefined, { signal });
+      // Files written under the mount point would be hidden when the volume returns.
+      const mountPoint = this.#findUnmountedVolume();
+      if (mountPoint !== undefined) {
+        reportWait(`${mountPoint} is no longer mounted; mount it, or restart this server to run without it`);
+        continue;
+      }
       try {
         await this.#recreateDirs();
         for (const dir of this.#dirs) await probeDirectory(dir);
@@ -150,9 +164,7 @@ export class RestartingMember implements RunningServer {
         return await this.#start(true);
       } catch (error) {
         if (!isRecoverableDiskError(error)) throw error;
-        const reason = getErrorMessage(error);
-        if (reason !== lastReason) this.#log.error(`still waiting for the disk: ${reason}`);
-        lastReason = reason;
+        reportWait(getErrorMessage(error));
       }
     }
   }

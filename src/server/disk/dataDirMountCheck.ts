@@ -51,6 +51,22 @@ export function checkDataDirPersistence(
 }
 
 /**
+ * Records the volumes that hold `dirs`. The returned function finds a mount point among them that has been
+ * unmounted since, which would otherwise look like an emptied directory. It finds none except on Linux.
+ */
+export function watchMounts(
+  dirs: readonly string[],
+  readTables: () => MountTables = readMountTables,
+): () => string | undefined {
+  const mounts = parseMounts(readTables().mountinfo);
+  const mountPoints = dirs.flatMap((dir) => findMount(resolveRealPath(dir), mounts)?.mountPoint ?? []);
+  return () => {
+    const currentMounts = parseMounts(readTables().mountinfo);
+    return mountPoints.find((path) => !currentMounts.some(({ mountPoint }) => mountPoint === path));
+  };
+}
+
+/**
  * Returns a warning that explains when a directory will lose its contents and how to prevent that. Returns
  * null if the directory is persistent or is located next to its zoo.cfg.
  */

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
 import type { ServerConfig } from "../../../../src/server/config/serverConfig.ts";
-import { checkDataDirPersistence } from "../../../../src/server/disk/dataDirMountCheck.ts";
+import { checkDataDirPersistence, watchMounts } from "../../../../src/server/disk/dataDirMountCheck.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 import { join } from "../../../harness/portablePaths.ts";
 
@@ -96,5 +96,20 @@ describe("data directories configured in zoo.cfg", () => {
     } finally {
       rmSync(dir, { recursive: true });
     }
+  });
+});
+
+describe("watchMounts", () => {
+  it("finds a volume that was unmounted, until any volume is mounted there again", function () {
+    skipUnless(this, "posix");
+    const root = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n";
+    let mountinfo = `${root}2 1 8:1 /volume /no-such-dir/logs rw - ext4 /dev/sda1 rw\n`;
+    const dirs = ["/no-such-dir/data/version-2", "/no-such-dir/logs/version-2"];
+    const findUnmountedVolume = watchMounts(dirs, () => ({ mountinfo, fstab: "" }));
+    expect(findUnmountedVolume()).to.equal(undefined);
+    mountinfo = root;
+    expect(findUnmountedVolume()).to.equal("/no-such-dir/logs");
+    mountinfo = `${root}3 1 8:2 / /no-such-dir/logs rw - xfs /dev/sdb1 rw\n`;
+    expect(findUnmountedVolume()).to.equal(undefined);
   });
 });
