@@ -90,16 +90,17 @@ export class SessionValidator {
     const { sessions, clock } = this.#server;
     const session = sessions.get(sessionId);
     const isLocal = session?.local === true;
+    let zxid = 0n;
+    for (const proposal of this.#getOutstandingProposals())
+      if (proposal.clientId === sessionId) zxid = proposal.zxid;
     let wasLive = false;
     // A local session cannot move to another server.
     if (session !== undefined && !session.closing && (!isLocal || owner === this.#server)) {
       session.timeoutMs = timeoutMs;
       wasLive = sessions.touch(session, clock.monotonicMs);
+      this.#shortenExpiry(session, zxid !== 0n);
       this.#moveSession(session, owner);
     }
-    let zxid = 0n;
-    for (const proposal of this.#getOutstandingProposals())
-      if (proposal.clientId === sessionId) zxid = proposal.zxid;
     const ticket = isLocal ? 0 : (this.#readBarrier?.requestTicket() ?? 0);
     if (session === undefined) this.#recordEndedSession(sessionId, ticket);
     const validation = { ...request, owner, receivedMs: clock.monotonicMs, wasLive, zxid, ticket, onResult };
@@ -109,15 +110,23 @@ export class SessionValidator {
     this.advance();
   }
 
+  /** Makes a resumed session expire after its new timeout, unless an earlier connection can have a longer lease. */
+  #shortenExpiry(session: Session<ClientConnection>, hasPendingWrite: boolean): void {
+    const { sessions, tree, timeouts, role, clock } = this.#server;
+    const canHaveLease =
+      role.kind === "leader" && (hasPendingWrite || tree.getEphemeralCount(session.id) > 0);
+    if (canHaveLease && session.owner !== null) return;
+    sessions.restartTimeout(session, clock.monotonicMs);
+    // Without an owner, only a former leader has granted leases, which end within the logged timeout.
+    if (canHaveLease) sessions.extend(session, timeouts.get(session.id) ?? 0, clock.monotonicMs);
+  }
+
   /**
    * Changes the session's owner. As in ZooKeeper, a connection to another server stays open. Closing it would
    * make its client take the session back from a second connection that was opened to end the session.
    */
   #moveSession(session: Session<ClientConnection>, owner: object): void {
-    const { sessions, tree, role, clock } = this.#server;
-    // The other connection can have a lease, which a shorter timeout must not cut short.
-    if (role.kind !== "leader" || tree.getEphemeralCount(session.id) === 0)
-      sessions.restartTimeout(session, clock.monotonicMs);
+    const { sessions, role } = this.#server;
     sessions.setOwner(session, owner);
     if (role.kind === "leader" && !session.local) role.onSessionMove?.(session.id);
   }
