@@ -256,7 +256,7 @@ export class DiskStorage implements ServerStorage {
   }
 
   /**
-   * Removes every transaction after `zxid` from disk. If the tree or a snapshot is past `zxid`, the caller must
+   * Removes every transaction after `zxid` from disk. If the tree is past `zxid`, the caller must
    * call `recover` afterward. Returns false, without removing anything, if the state at `zxid` could not be
    * recovered (see truncation.ts).
    */
@@ -268,6 +268,8 @@ export class DiskStorage implements ServerStorage {
     const isTruncated = await truncateAfter(this.#deps.fileSystem, dirs, maxJuteLength, zxid);
     if (!isTruncated) return false;
     this.#logWriter.baseZxid = zxid;
+    // A snapshot at the start of an epoch can be past a tree that it equals.
+    if ((this.#snapshotZxid ?? zxid) > zxid) this.#snapshotZxid = null;
     this.#neededLogs = this.#snapshotZxid === zxid ? [] : this.#neededLogs.filter((log) => log.zxid <= zxid);
     return true;
   }

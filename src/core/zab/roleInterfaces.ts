@@ -77,6 +77,9 @@ export interface RoleListener {
   report(level: "info" | "warn" | "error", message: string, code?: PeerLogCode): void;
 }
 
+/** `hasKeptTree` is true if the data files were not loaded again. */
+export type TruncateCallback = (isTruncated: boolean, hasKeptTree?: boolean) => void;
+
 /**
  * Operations that synchronization performs on a member's log, tree, and epochs. Only one operation runs at a
  * time. `done` is called asynchronously, once the result is on disk.
@@ -90,7 +93,7 @@ export interface SyncHistory {
    * transactions that were never committed (ZOOKEEPER-4837). `isTruncated` is false if the files do not reach
    * back to `zxid`.
    */
-  truncate(zxid: bigint, done: (isTruncated: boolean) => void): void;
+  truncate(zxid: bigint, done: TruncateCallback): void;
   /**
    * Replaces the tree with the snapshot that follows on the leader connection. The snapshot is fuzzy and is
    * not written to disk yet.
@@ -159,6 +162,8 @@ export interface SyncSourceHistory {
  */
 export interface LeaderHistory extends SyncSourceHistory {
   writeEpoch(kind: EpochKind, epoch: number, done: () => void): void;
+  /** Applies the rest of the log to the tree. */
+  applyDeferredTxns(): void;
   /** Called when this server starts leading. From then on, its tree is authoritative for the ensemble. */
   onBecomeLeader(): void;
   /** Called when one of this server's proposals is being logged. */

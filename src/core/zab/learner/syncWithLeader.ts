@@ -455,14 +455,14 @@ export class LearnerSync {
   }
 
   #truncate(zxid: bigint): void {
-    // A truncation reloads the files, which may reveal that logs were lost.
-    this.#currentEpoch = 0;
     this.#isDirty = true;
     const done = this.#beginDiskOperation(() => {
       this.#resetTo(zxid, false);
       this.#isDirty = false;
     });
-    this.#history.truncate(zxid, (isTruncated) => {
+    this.#history.truncate(zxid, (isTruncated, hasKeptTree) => {
+      // Loading the files may reveal that logs were lost.
+      if (hasKeptTree !== true) this.#currentEpoch = 0;
       if (isTruncated || this.#phase === "finished") return done();
       this.#isDirty = false;
       this.#fail(

@@ -200,7 +200,7 @@ export class PeerDisk {
     });
   }
 
-  /** Like `truncate`, but keeps the tree. Neither the tree nor a snapshot may be past `zxid`. */
+  /** Like `truncate`, but keeps the tree. The tree must not be past `zxid`. */
   truncateLog(zxid: bigint, done: (isTruncated: boolean) => void): void {
     this.#enqueue(async () => {
       const isTruncated = await this.#storage.truncateAfter(zxid);

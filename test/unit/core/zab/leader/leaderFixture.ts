@@ -117,6 +117,7 @@ export class LeaderFixture {
         else this.#pendingDiskOps.push(finish);
       },
       onBecomeLeader: () => undefined,
+      applyDeferredTxns: () => undefined,
       onProposed: () => undefined,
       onProposalCommitted: () => undefined,
       setLastSeenConfig: (config) => void (this.configs.lastSeen = config),
