@@ -129,7 +129,8 @@ export class RestartingMember implements RunningServer {
       await markLogsLost(nodeFileSystem, this.#storageDirs);
       await tree.save();
     };
-    if (this.#tree === null) return Promise.resolve();
+    // The files of an unmounted volume are not deleted.
+    if (this.#tree === null || this.#findUnmountedVolume() !== undefined) return Promise.resolve();
     return (this.#pendingSave ??= save(this.#tree).finally(() => (this.#pendingSave = null)));
   }
 
