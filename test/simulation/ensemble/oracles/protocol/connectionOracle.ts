@@ -4,6 +4,7 @@ import { AckEpoch, PacketType, packetTypeName } from "../../../../../protocol/re
 import { getCounter, getEpoch, makeZxid } from "../../../../../protocol/zxidAndHex.ts";
 import type { History } from "../history.ts";
 import { toHex } from "../reporter.ts";
+import { ConfigOracle } from "./configOracle.ts";
 import type { EpochPromise, LeaderOracle } from "./leaderOracle.ts";
 import { formatPosition, type Member } from "./member.ts";
 
@@ -23,6 +24,7 @@ export class ConnectionOracle {
   epoch = 0;
   readonly #endpoints: Endpoints;
   readonly #history: History;
+  readonly #configs: ConfigOracle;
   #previousAcceptedEpoch = 0;
   /** The last transaction that the learner has or was sent, and the last one that it may apply. */
   #proposedZxid = 0n;
@@ -36,6 +38,7 @@ export class ConnectionOracle {
   constructor(endpoints: Endpoints) {
     this.#endpoints = endpoints;
     this.#history = endpoints.learner.history;
+    this.#configs = new ConfigOracle(endpoints.learner, endpoints.master);
   }
 
   /** Returns whether a history that ends at `zxid` has the leader's initial history, and nothing foreign. */
@@ -49,6 +52,7 @@ export class ConnectionOracle {
 
   onLearnerPacket(type: number, zxid: bigint, data: Uint8Array | null): void {
     const { learner } = this.#endpoints;
+    this.#configs.onLearnerPacket(type, zxid);
     if (type === PacketType.FOLLOWERINFO || type === PacketType.OBSERVERINFO) {
       this.#previousAcceptedEpoch = learner.durable.readEpoch("acceptedEpoch");
       if (getEpoch(zxid) !== this.#previousAcceptedEpoch)
@@ -67,6 +71,7 @@ export class ConnectionOracle {
   }
 
   onMasterPacket(type: number, zxid: bigint, data: Uint8Array | null): void {
+    this.#configs.onMasterPacket(type, zxid, data);
     switch (type) {
       case PacketType.LEADERINFO:
         this.epoch = getEpoch(zxid);

@@ -13,6 +13,8 @@ interface CastVote extends Notification {
 export class ElectionOracle {
   /** Whether the member may lack writes and has joined a leader for which it did not vote. */
   hasAbstained = false;
+  /** Whether this process has served as a leader or learner, which ends its override. */
+  hasServed = false;
   readonly #member: Member;
   /** The distinct votes of the current election, including the member's own. */
   readonly #votes = new Map<string, CastVote>();
@@ -20,6 +22,8 @@ export class ElectionOracle {
   readonly #countedVotes: CastVote[] = [];
   /** The round of each voter's first notification, which may be older than this process. */
   readonly #firstRoundBySid = new Map<bigint, bigint | null>();
+  /** The servers that have ever reported a digest mismatch or no data. */
+  readonly #unhealthySids = new Set<bigint>();
   #hasSeenHistory = false;
   #hasSeenOverride = false;
   #isLooking = false;
@@ -35,7 +39,8 @@ export class ElectionOracle {
     const member = this.#member;
     // The previous release reads a pre-vote as an ordinary vote.
     if (isPreVote(notification) && member.isCurrentRelease) return;
-    const { state, electionEpoch, peerEpoch, version } = notification;
+    const { state, zxid, electionEpoch, peerEpoch, version } = notification;
+    if (zxid < 0n || (zxid === 0n && peerEpoch <= 0n)) this.#unhealthySids.add(sid);
     if (member.configs.some(({ votingMembers }) => votingMembers.has(sid))) {
       if (!this.#firstRoundBySid.has(sid))
         this.#firstRoundBySid.set(sid, state === PeerState.LOOKING ? electionEpoch : null);
@@ -55,6 +60,8 @@ export class ElectionOracle {
     this.#isLooking = true;
     // A non-voter gets the result of the previous election. A negative zxid supports no candidate.
     if (!member.isVoter(recipientSid) || vote.zxid < 0n) return;
+    if (this.hasServed && member.isCurrentRelease && vote.version === VoteVersion.override)
+      member.report("voted with the override after it had served clients");
     const previous = this.#ownVote;
     if (!member.isVoter(member.sid)) this.#ownVote = null;
     else if (previous === null || !isSameVote(vote, previous)) {
@@ -73,6 +80,7 @@ export class ElectionOracle {
     const member = this.#member;
     // Otherwise, a reconfiguration has designated the leader.
     if (this.#isLooking) this.#checkResult(vote);
+    if (vote.leader === member.sid) this.#checkSuspectCandidacy();
     this.hasAbstained = this.#isLooking && this.#canLackWrites() && this.#ownVote?.leader !== vote.leader;
     if (this.hasAbstained) member.recordCase("abstentions");
     this.#previousLeader = vote.leader;
@@ -115,6 +123,7 @@ export class ElectionOracle {
     const member = this.#member;
     const position = member.readPosition();
     const candidate = toPosition(vote);
+    if (vote.leader === member.sid) this.#checkSuspectCandidacy();
     if (isAhead(position, candidate))
       return member.report(`voted for ${formatVote(vote)}, although it has ${formatPosition(position)}`);
     if (vote.leader === member.sid && !isAhead(candidate, position)) return;
@@ -125,6 +134,21 @@ export class ElectionOracle {
         `voted for ${formatVote(vote)}, which nobody has proposed in this round; it has ` +
           formatPosition(position),
       );
+  }
+
+  /** A member with a digest mismatch is a candidate only once every other voter has reported a problem. */
+  #checkSuspectCandidacy(): void {
+    const member = this.#member;
+    const { data, peer } = member.process;
+    if (!member.isCurrentRelease || data === null || data.hasOverride || !member.isVoter(member.sid)) return;
+    // A former leader's tree is authoritative, even if its recovery found a mismatch.
+    const isRecoveredSuspect = data.isSuspect && this.#previousLeader === null;
+    if (!isRecoveredSuspect && peer?.historyView.needsSnapshot !== true) return;
+    const healthySid = [...member.configs[0].votingMembers].find(
+      (sid) => sid !== member.sid && !this.#unhealthySids.has(sid),
+    );
+    if (healthySid !== undefined)
+      member.report(`has a digest mismatch, but ran for leader although server ${healthySid} may be intact`);
   }
 
   #canLackWrites(): boolean {

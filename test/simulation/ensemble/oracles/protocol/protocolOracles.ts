@@ -20,6 +20,7 @@ import { Member } from "./member.ts";
 import { tapPackets } from "./packetTap.ts";
 import { ParticipationOracle } from "./participationOracle.ts";
 import { PendingChangesOracle } from "./pendingChangesOracle.ts";
+import { ReadBarrierOracle } from "./readBarrierOracle.ts";
 import { checkResumeDecisions } from "./resumeOracle.ts";
 import { SessionOracle } from "./sessionOracle.ts";
 import { TreeOracle } from "./treeOracle.ts";
@@ -36,6 +37,8 @@ interface MemberOracles {
   readonly leases: LeaseOracle | null;
   /** Null unless the member won its last election. */
   leader: LeaderOracle | null;
+  /** Null unless the member has served as a leader since its last election. */
+  readBarrier: ReadBarrierOracle | null;
   /** The connection to the leader or observer master in the member's latest role. */
   connection: ConnectionOracle | null;
   /** Null unless the member last served as a leader of the current release. */
@@ -80,6 +83,7 @@ export class ProtocolOracles {
       deadlines: new DeadlineOracle(member),
       leases: member.isCurrentRelease ? new LeaseOracle(member) : null,
       leader: null,
+      readBarrier: null,
       connection: null,
       pendingChanges: null,
     };
@@ -93,6 +97,7 @@ export class ProtocolOracles {
         oracles.tree.onRecovered();
       }
       handleInput(callback);
+      oracles.readBarrier?.onStep();
       oracles.tree.onStep();
       oracles.leases?.onStep();
       if (process.core !== null) oracles.pendingChanges?.onStep();
@@ -120,6 +125,9 @@ export class ProtocolOracles {
     };
     const startServing = process.startServing.bind(process);
     process.startServing = (...args) => {
+      const [role] = args;
+      if (role.kind === "leader" && member.isCurrentRelease)
+        oracles.readBarrier = new ReadBarrierOracle(member, role.readBarrier);
       const server = startServing(...args);
       oracles.deadlines.onServing();
       oracles.leases?.bounds.onServing(server);
@@ -135,7 +143,7 @@ export class ProtocolOracles {
     peer.onElected = (state, vote) => {
       oracles.election.onElected(vote);
       oracles.participation.reset();
-      oracles.connection = null;
+      oracles.connection = oracles.readBarrier = null;
       onElected(state, vote);
       oracles.leader = state === PeerState.LEADING ? new LeaderOracle(oracles.member) : null;
     };
@@ -150,6 +158,8 @@ export class ProtocolOracles {
       const connection = this.#connectionBySocket.get(socket);
       if (connection !== undefined && socket.peer !== null)
         oracles.leader?.onReceived(socket.peer.owner.sid, packet, connection.promise);
+      if (connection !== undefined)
+        oracles.readBarrier?.onReceived(connection, handler.sid, packet.type, packet.zxid);
       const deliver = (): void =>
         this.sessions.onLearnerPacket(oracles.member, handler, packet, () =>
           handleLearnerPacket(handler, packet),
@@ -181,6 +191,7 @@ export class ProtocolOracles {
     tapPackets(learnerSocket, (type, zxid, data) => {
       learner.connection = connection;
       connection.onLearnerPacket(type, zxid, data);
+      master.readBarrier?.onSent(connection, type, zxid);
       if (type === PacketType.PING) learner.deadlines.onPingSent(data);
       learner.leases?.bounds.onSentToMaster(type, data);
     });
@@ -191,6 +202,7 @@ export class ProtocolOracles {
   onServing(sid: bigint, epoch: number | null, lastZxid: bigint): void {
     const oracles = this.#oraclesBySid.get(sid);
     if (oracles === undefined) return;
+    oracles.election.hasServed = true;
     if (epoch !== null) oracles.leader?.onEstablished(epoch);
     else if (oracles.connection?.isUpToDate !== true) oracles.member.report("served clients before UPTODATE");
     else this.onCommit(sid, lastZxid);
