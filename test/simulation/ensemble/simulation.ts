@@ -30,6 +30,7 @@ import { sampleSettings, type Settings } from "./settings.ts";
 import { SimulatedNetwork } from "./simulatedNetwork.ts";
 import type { SimulatedProcess } from "./simulatedProcess.ts";
 import { Swarm } from "./swarm.ts";
+import { runTrials } from "./trials/runTrials.ts";
 import { VirtualTime } from "./virtualTime.ts";
 import { isWorkloadSupported, workloads, type WorkloadName } from "./workloads/registry.ts";
 import type { Workload, WorkloadDeps } from "./workloads/workload.ts";
@@ -233,6 +234,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   async run(): Promise<SimulationResult> {
     const startMs = this.time.nowMs;
     applyConstants(this.settings.constants);
+    if ((this.#options.faultKinds ?? []).length === 0) runTrials(this.#options.seed, this);
     if (!this.settings.hasStaticGrowth)
       for (const sid of this.sids)
         this.#cluster.schedule(this.#random.nextInt(300), () => this.#cluster.restart(sid));
