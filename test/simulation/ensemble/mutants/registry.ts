@@ -1,3 +1,4 @@
+import { electionAndDiscoveryMutants } from "./electionAndDiscovery.ts";
 import { failoverMutants } from "./failover.ts";
 import { invariantMutants } from "./invariants.ts";
 import type { Mutants } from "./mutant.ts";
@@ -12,6 +13,7 @@ export const mutants: Mutants = {
   ...unreadableFileMutants,
   ...diskMutants,
   ...electionMutants,
+  ...electionAndDiscoveryMutants,
   ...staleReadMutants,
   ...regressionMutants,
   ...failoverMutants,
