@@ -23,6 +23,7 @@ import {
   interruptWrites,
   overlapCleanup,
   overlapWrites,
+  replaceRunningLeader,
   restartUnnoticed,
   strandClients,
 } from "./scenarios.ts";
@@ -134,6 +135,7 @@ export class FaultInjector {
         floodIsolatedLeader: () => floodIsolatedLeader(cluster, clients),
         strandClients: () => strandClients(cluster, clients),
         interruptWrites: () => interruptWrites(cluster, clients),
+        replaceRunningLeader: () => replaceRunningLeader(cluster, clients),
         abandonConnections: () => abandonConnections(cluster, clients),
         wipeUnnoticed: () => restartUnnoticed(cluster, (sid) => dataFaults.wipe(sid)),
       },

@@ -266,6 +266,56 @@ export function interruptWrites(
 }
 
 /**
+ * Replaces a leader that keeps running, while its own clients write, or abandon their connections before or after
+ * the election. The leader is paused, or cut off just before the sessions of stalled clients expire.
+ */
+export function replaceRunningLeader(cluster: Cluster, clients: readonly SimulatedClient[]): void {
+  const { random, settings } = cluster;
+  const { maxSessionTimeoutMs, tickTimeMs } = settings.server;
+  const leaderSid = cluster.getLeaderSid();
+  const otherSids = cluster.getSidsExcept(leaderSid);
+  const electionMs = (settings.peer.election.finalizeWaitMs ?? 200) + 2 * clientStepMs;
+  const elect = (): void => otherSids.forEach((sid) => cluster.getProcess(sid)?.dropConnections());
+  for (const { session } of clients) session.replace(maxSessionTimeoutMs, leaderSid);
+  if (random.chance(0.2)) {
+    const expiredMs = maxSessionTimeoutMs + tickTimeMs;
+    cluster.schedule(clientStepMs, () =>
+      clients.forEach(({ session }) => session.stallConnection(expiredMs)),
+    );
+    cluster.schedule(maxSessionTimeoutMs, () =>
+      cluster.isolate([leaderSid], tickTimeMs + 2 * clientStepMs + electionMs),
+    );
+    return cluster.schedule(expiredMs + 2 * clientStepMs, elect);
+  }
+  const pauseMs = electionMs + 3 * clientStepMs + random.nextInt(100);
+  const moveAway = (client: SimulatedClient): void => {
+    // The delayed write reaches the former leader before it steps down, or once it serves again.
+    client.session.stallConnection(pauseMs + random.nextInt(2 * tickTimeMs));
+    client.repeat("set", 1);
+    client.idle(pauseMs + 2 * tickTimeMs);
+    client.session.reconnect(0, random.shuffle(otherSids).at(0));
+    cluster.schedule(clientStepMs, () => client.repeat(random.chance(0.5) ? "get" : "set", 1));
+  };
+  for (const client of clients) {
+    const kind = random.nextInt(4);
+    cluster.schedule(clientStepMs, () => {
+      if (kind === 0) moveAway(client);
+      else if (random.chance(0.5)) client.repeat("ephemeral", 1);
+    });
+    // Some of these writes reach the followers before the pause.
+    if (kind > 0)
+      cluster.schedule(3 * clientStepMs + random.nextInt(8) - 4, () =>
+        client.repeat("set", 1 + random.nextInt(3)),
+      );
+    if (kind === 1) cluster.schedule(3 * clientStepMs + electionMs, () => moveAway(client));
+  }
+  cluster.schedule(3 * clientStepMs, () => {
+    cluster.pause(leaderSid, pauseMs);
+    cluster.schedule(random.nextInt(10), elect);
+  });
+}
+
+/**
  * Lets a session expire while the leader waits for a quorum to confirm its resume. The client is paused,
  * because another attempt would restart the timeout. The confirmation arrives before the close is committed.
  */

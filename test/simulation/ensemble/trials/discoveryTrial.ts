@@ -190,6 +190,7 @@ export class DiscoveryTrial implements LearnerEnvironment {
         },
         probeLearner: ignore,
         stopListening: ignore,
+        flushLearners: ignore,
       },
       {
         setLastSeenConfig: ignore,
@@ -227,6 +228,7 @@ export class DiscoveryTrial implements LearnerEnvironment {
         this.enqueue(handler.out, done);
       },
       onBecomeLeader: () => undefined,
+      applyDeferredTxns: () => undefined,
       onProposed: () => undefined,
       onProposalCommitted: () => undefined,
     };

@@ -182,6 +182,8 @@ export class TrialLearner implements SyncHistory {
     }, done);
   }
 
+  applyDeferredTxns(): void {}
+
   logAndApply(txns: readonly ProposedTxn[], done: () => void): void {
     const zxids = [...this.stored.zxids, ...txns.map(({ zxid }) => zxid)];
     const leaderZxids = this.#environment.leaderZxids.slice(0, zxids.length);
