@@ -164,7 +164,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
       },
       settings.server,
     );
-    this.replyOracle = new ReplyOracle(this.history);
+    this.replyOracle = new ReplyOracle(this.history, settings.server.requestThrottle.maxRequests > 0);
 
     const { sids } = this;
     const hasGroups = serverCount === 5 && !settings.hasStaticGrowth && sampler.pickFlag("groups", false);

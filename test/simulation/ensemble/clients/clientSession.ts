@@ -77,6 +77,11 @@ export class ClientSession {
   readonly #listener: SessionListener;
   readonly #defaultTimeoutMs: number;
   #requestedTimeoutMs: number;
+  #firstTimeoutMs = 0;
+  /** Whether the client has tried to resume this session with a longer timeout. */
+  #hasLongerTimeout = false;
+  /** The digest users that the client has added to the current connection. */
+  #users: readonly string[] = [];
   readonly #canUseReadOnly: boolean;
   readonly #watchOracle: WatchOracle;
   #transport: ClientTransport | null = null;
@@ -135,6 +140,10 @@ export class ClientSession {
     return this.#pendingRequests.filter(({ onReply }) => onReply !== null).length;
   }
 
+  get address(): string {
+    return `10.1.0.${this.name.charCodeAt(0)}`;
+  }
+
   get password(): Uint8Array {
     return this.#password;
   }
@@ -152,9 +161,10 @@ export class ClientSession {
    * client is connected and has received data within its read timeout. Always false while the client is
    * paused, because its session may expire unnoticed. Also false in a case that docs/reliability.md excludes:
    * a watch event has restarted the read timeout of a client that cannot send, and a close cannot arrive
-   * because the link is down or the server's machine has failed.
+   * because the link is down or the server's machine has failed. That page also excludes a longer timeout.
    */
   get isRelyingOnSession(): boolean {
+    if (this.#hasLongerTimeout) return false;
     const canCloseArrive = !this.downlink.isBlocked && this.process?.isAlive === true;
     if (this.#wasLastMessageEventWhileMuted && !canCloseArrive) return false;
     const isOpen = this.state === "connected" && !this.isReadOnly && !this.#isClosing && !this.isPaused;
@@ -192,7 +202,7 @@ export class ClientSession {
     const core = process?.core ?? null;
     if (process === null || core === null || process.pausedUntilMs > this.#deps.time.nowMs) return null;
     let connection = null as ClientConnection | null;
-    const remoteAddress = `10.1.0.${this.name.charCodeAt(0)}`;
+    const remoteAddress = this.address;
     process.handleInput(
       () => (connection = core.accept({ remoteAddress, remotePort: 1, secure: false, authIds: [] })),
     );
@@ -210,6 +220,7 @@ export class ClientSession {
     this.sid = transport.process.sid;
     this.state = "connecting";
     this.#isCloseExpected = false;
+    this.#users = [];
     this.#codec = new ClientCodec();
     if (library.shouldResetXids) this.#nextXid = library.firstXid;
     this.#connectSentMs = time.nowMs;
@@ -241,15 +252,13 @@ export class ClientSession {
     this.#onConnectionLoss(delayMs, sid);
   }
 
-  /**
-   * Resumes the session with half its timeout. A longer timeout is an exception to the lock guarantee in
-   * docs/reliability.md.
-   */
-  shortenTimeout(): void {
+  /** Resumes the session with its timeout multiplied by `factor`, up to twice its first timeout. */
+  changeTimeout(factor: number): void {
     if (this.state !== "connected" || this.isPaused || this.#isClosing) return;
-    if (this.timeoutMs < 2 * this.#deps.settings.server.minSessionTimeoutMs) return;
-    this.#requestedTimeoutMs = Math.ceil(this.timeoutMs / 2);
-    this.reconnect(0);
+    this.#requestedTimeoutMs = Math.min(Math.ceil(this.timeoutMs * factor), 2 * this.#firstTimeoutMs);
+    this.#hasLongerTimeout ||= this.#requestedTimeoutMs > this.timeoutMs;
+    // A local session can only resume on its own server.
+    this.reconnect(0, this.#random.chance(0.5) ? this.sid : null);
   }
 
   /** Delays what the client sends on its current connection. A new connection is not affected. */
@@ -308,6 +317,7 @@ export class ClientSession {
   #resetSession(): void {
     this.id = 0n;
     this.#requestedTimeoutMs = this.#defaultTimeoutMs;
+    this.#hasLongerTimeout = false;
     this.#password = emptyPassword;
     this.#lastZxid = 0n;
     this.#lastAckedRequestSentMs = 0;
@@ -372,6 +382,7 @@ export class ClientSession {
       body: frame.subarray(8),
       sentMs,
       minZxid,
+      identities: [this.address, ...this.#users],
       xid,
       onReply,
     };
@@ -386,6 +397,7 @@ export class ClientSession {
   /** Adds credentials to the current connection without waiting for the reply. */
   authenticate(credentials: string, scheme = "digest"): void {
     this.#isCloseExpected ||= scheme !== "digest";
+    if (scheme === "digest") this.#users = [...this.#users, credentials.split(":")[0]];
     this.#transmit(
       this.#codec.encodeRequest(OpCode.auth, Xid.AUTH, { type: 0, scheme, auth: encodeUtf8(credentials) }),
     );
@@ -447,7 +459,10 @@ export class ClientSession {
     }
     const { time } = this.#deps;
     const isSameSession = sessionId === this.id;
-    if (!isSameSession) this.#isReadOnlySession = isReadOnly;
+    if (!isSameSession) {
+      this.#isReadOnlySession = isReadOnly;
+      this.#firstTimeoutMs = timeOut;
+    }
     this.id = sessionId;
     this.#password = passwd ?? emptyPassword;
     this.timeoutMs = timeOut;

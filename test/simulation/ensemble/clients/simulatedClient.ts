@@ -120,8 +120,13 @@ export class SimulatedClient implements RequestSender, SessionListener {
   sendConflictingWrites(closeRate: number): void {
     const { random } = this;
     this.#pipeline(1, () => {
-      for (const request of generateConflictingWrites(random, this.#deps.history.tree, 3 + random.nextInt(6)))
+      const { history, settings } = this.#deps;
+      const count = 3 + random.nextInt(6);
+      for (const request of generateConflictingWrites(random, history.tree, count, settings.server.prep)) {
+        // New credentials must not apply to the writes that are in flight.
+        if (random.chance(0.05)) this.session.authenticate(`user${random.nextInt(2)}:secret`);
         this.send(request, () => undefined);
+      }
       if (random.chance(closeRate)) this.#closeSession();
     });
   }

@@ -27,6 +27,7 @@ import {
   restartUnnoticed,
   strandClients,
 } from "./scenarios.ts";
+import { raceSessions } from "./sessionScenarios.ts";
 
 /** How long an armed trigger waits for a server to enter the target state. */
 const triggerTimeoutMs = 15_000;
@@ -139,6 +140,7 @@ export class FaultInjector {
         abandonConnections: () => abandonConnections(cluster, clients),
         wipeUnnoticed: () => restartUnnoticed(cluster, (sid) => dataFaults.wipe(sid)),
       },
+      sessions: { raceSessions: () => raceSessions(cluster, clients) },
       discovery: {
         crashInEmptyEpoch: () => crashInEmptyEpoch(cluster, clients),
         interruptDiscovery: () => interruptDiscovery(cluster),
@@ -412,7 +414,8 @@ export class FaultInjector {
       },
       wrongPassword: () =>
         sendWrongPassword(this.#cluster, this.#clients[random.nextInt(this.#clients.length)].session),
-      shortenTimeouts: () => this.#clients.forEach(({ session }) => session.shortenTimeout()),
+      changeTimeouts: () =>
+        this.#clients.forEach(({ session }) => session.changeTimeout(random.chance(0.6) ? 0.5 : 2)),
       overlapWrites: () => overlapWrites(this.#cluster, this.#clients),
       overlapCleanup: () => overlapCleanup(this.#cluster, this.#clients),
       moveClients: () =>

@@ -46,7 +46,7 @@ export const createOpCodes: ReadonlySet<number> = new Set([
 type Check = readonly [error: number, isRejected: boolean | null];
 
 const reservedPaths = ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"];
-const maxTtlMs = 2n ** 40n - 1n;
+export const maxTtlMs = 2n ** 40n - 1n;
 
 /**
  * Returns the result codes that the operation may have. There is only one unless the `PrepState` is missing.
@@ -73,13 +73,13 @@ export function resolveAcl({ state }: WriteContext, acl: readonly ACL[]): readon
   return acl.flatMap((entry) => (entry.id.scheme === "auth" ? ids.map((id) => ({ ...entry, id })) : [entry]));
 }
 
-function* listCreateChecks(context: WriteContext, { record }: WriteOp, path: string): Generator<Check> {
+function* listCreateChecks(context: WriteContext, { type, record }: WriteOp, path: string): Generator<Check> {
   const { tree, options } = context;
   const { flags = 0, ttl = -1n, data = null } = record;
   const hasTtl = flags >= CreateMode.PERSISTENT_WITH_TTL;
-  yield [ErrorCode.BADARGUMENTS, flags > CreateMode.PERSISTENT_SEQUENTIAL_WITH_TTL];
+  yield [ErrorCode.BADARGUMENTS, flags < 0 || flags > CreateMode.PERSISTENT_SEQUENTIAL_WITH_TTL];
   yield [ErrorCode.UNIMPLEMENTED, hasTtl && !options.extendedTypesEnabled];
-  yield [ErrorCode.BADARGUMENTS, hasTtl && (ttl < 1n || ttl > maxTtlMs)];
+  yield [ErrorCode.BADARGUMENTS, hasTtl ? ttl < 1n || ttl > maxTtlMs : type === OpCode.createTTL];
   yield [ErrorCode.BADARGUMENTS, !path.includes("/") || path.includes("\0")];
   yield checkAclFormat(context, record.acl ?? []);
   const parent = tree.get(getParentPath(path));
@@ -120,12 +120,15 @@ function* listUpdateChecks(context: WriteContext, { type, record }: WriteOp, pat
 
 /** Knows only the kinds of invalid paths that the workloads send. */
 function isValidPath(path: string): boolean {
-  return path === "/" || (path.startsWith("/") && !path.includes("\0") && !/\/\.{0,2}(\/|$)/.test(path));
+  if (["\u0000", "\u0001", "\u007f", "\ufff0"].some((character) => path.includes(character))) return false;
+  return path === "/" || (path.startsWith("/") && !/\/\.{0,2}(\/|$)/.test(path));
 }
 
 function checkAclFormat({ state }: WriteContext, acl: readonly ACL[]): Check {
   const schemes = acl.map(({ id }) => id.scheme);
-  if (acl.length === 0 || schemes.includes("unknown")) return [ErrorCode.INVALIDACL, true];
+  // The workloads use these names for a scheme that does not exist and for an ID that no scheme accepts.
+  if (acl.length === 0 || schemes.includes("unknown") || acl.some(({ id }) => id.id === "invalid"))
+    return [ErrorCode.INVALIDACL, true];
   if (!schemes.includes("auth")) return [ErrorCode.INVALIDACL, false];
   return [ErrorCode.INVALIDACL, state?.authIds.every(({ scheme }) => scheme !== "digest") ?? null];
 }
@@ -149,7 +152,7 @@ function checkQuota(context: WriteContext, path: string, addedBytes: number, add
   if (!options.enforceQuota) return [ErrorCode.QUOTAEXCEEDED, false];
   const root = `/${path.split("/")[1]}`;
   const limits = tree.get(`/zookeeper/quota${root}/zookeeper_limits`, state.appliedZxid)?.data;
-  const match = /byteHardLimit=(\d+);countHardLimit=(\d+)/.exec(Buffer.from(limits ?? []).toString());
+  const match = /byteHardLimit=(-?\d+);countHardLimit=(-?\d+)/.exec(Buffer.from(limits ?? []).toString());
   if (match === null) return [ErrorCode.QUOTAEXCEEDED, false];
   let [bytes, count] = [addedBytes, addedCount];
   for (const candidate of tree.listKnownPaths()) {
@@ -157,7 +160,8 @@ function checkQuota(context: WriteContext, path: string, addedBytes: number, add
     bytes += znode?.data?.length ?? 0;
     count += znode === null ? 0 : 1;
   }
+  const isOver = (usage: number, limit: string): boolean => limit !== "-1" && usage > Number(limit);
   const isExceeded =
-    (addedBytes !== 0 && bytes > Number(match[1])) || (addedCount !== 0 && count > Number(match[2]));
+    (addedBytes !== 0 && isOver(bytes, match[1])) || (addedCount !== 0 && isOver(count, match[2]));
   return [ErrorCode.QUOTAEXCEEDED, isExceeded];
 }

@@ -79,6 +79,8 @@ export interface SentRequest {
   readonly sentMs: number;
   /** The highest zxid that any client had seen when the request was sent. */
   readonly minZxid: bigint;
+  /** The client's address, and the digest users that it had added to the connection. */
+  readonly identities: readonly string[];
 }
 
 /** Error codes that a server may return for a write without creating a transaction. */
@@ -107,7 +109,11 @@ export class ReplyOracle {
   readonly #resumedMsByWrite = new Map<SentRequest, number>();
   readonly #lastWriteBySession = new Map<bigint, Proposal>();
 
-  constructor(history: History) {
+  /** Whether a write can wait in the request throttler, where it gains the credentials that follow it. */
+  readonly #isThrottled: boolean;
+
+  constructor(history: History, isThrottled: boolean) {
+    this.#isThrottled = isThrottled;
     this.#history = history;
   }
 
@@ -199,6 +205,8 @@ export class ReplyOracle {
         "produce that transaction"
       );
     proposal.hasReply = true;
+    if (!this.#hasSenderIdentities(proposal, request))
+      return `sent a write that became transaction ${toHex(zxid)} with the identities of another request`;
     const isMulti = request.type === OpCode.multi;
     const results = isMulti && err === 0 ? (body as MultiResult[]) : [{ record: body ?? {} } as MultiResult];
     const replyErr =
@@ -207,15 +215,37 @@ export class ReplyOracle {
     // session is local.
     if (replyErr !== outcome.err && (replyErr !== ErrorCode.EPHEMERALONLOCALSESSION || outcome.err === 0))
       return `received error ${replyErr} for transaction ${toHex(zxid)}, expected ${outcome.err}`;
-    if (replyErr !== 0) return null;
+    if (replyErr !== 0)
+      return err !== 0 || isFailedMultiReply(results)
+        ? null
+        : `received wrong results for the failed multi ${toHex(zxid)}`;
     const mismatchedResult = results.find(
       ({ record }, index) => (record?.path ?? outcome.paths[index]) !== outcome.paths[index],
     );
     if (mismatchedResult !== undefined)
       return `received unexpected path ${mismatchedResult.record.path} for transaction ${toHex(zxid)}`;
-    return isMulti || request.type === OpCode.delete
-      ? null
-      : this.#checkZnodeReply(outcome.paths[0], zxid, 0, results[0].record);
+    if (results.length !== outcome.paths.length)
+      return `received ${results.length} results for transaction ${toHex(zxid)}`;
+    for (const [index, path] of outcome.paths.entries()) {
+      // The history has only the state after the whole multi.
+      const isFinal = outcome.paths
+        .slice(index + 1)
+        .every((laterPath) => !`${laterPath}/`.startsWith(`${path}/`));
+      const { record } = results[index];
+      const violation =
+        isFinal && record?.stat !== undefined ? this.#checkZnodeReply(path, zxid, 0, record) : null;
+      if (violation !== null) return violation;
+    }
+    const shouldHaveStat = !isMulti && request.type !== OpCode.create && request.type !== OpCode.delete;
+    return shouldHaveStat && body === null ? `received no stat for transaction ${toHex(zxid)}` : null;
+  }
+
+  /** `writeOracle.ts` checks ACLs against the identities that the leader used, so these must be right. */
+  #hasSenderIdentities({ request: { state } }: Proposal, { identities }: SentRequest): boolean {
+    if (state === undefined) return true;
+    const names = state.authIds.map(({ id }) => id.split(":")[0]);
+    if (!identities.every((name) => names.includes(name))) return false;
+    return this.#isThrottled || names.every((name) => identities.includes(name));
   }
 
   #checkRead({ type, record, sessionId }: SentRequest, { zxid, err, body }: Reply): string | null {
@@ -256,6 +286,15 @@ export class ReplyOracle {
       ? null
       : `received an incorrect reply at zxid ${toHex(zxid)}: ${path} ${difference}`;
   }
+}
+
+/** The operations before the failed one report OK, and the later ones report RUNTIMEINCONSISTENCY. */
+function isFailedMultiReply(results: readonly MultiResult[]): boolean {
+  const errors = results.map(({ record }) => record?.err);
+  const failedIndex = errors.findIndex((err) => err !== ErrorCode.OK);
+  return errors.every((err, i) =>
+    i > failedIndex ? err === ErrorCode.RUNTIMEINCONSISTENCY : err !== undefined,
+  );
 }
 
 function isSameRequest(sentRequest: SentRequest, proposedRequest: Proposal["request"]): boolean {

@@ -110,7 +110,6 @@ export function executeWrite(
   return { err, paths, violation };
 }
 
-/** Returns null if the request cannot be decoded. */
 /** Returns the operations of a write, or null if it cannot be decoded. */
 export function decodeOps({ type, body }: WriteRequest): readonly WriteOp[] | null {
   try {
@@ -123,7 +122,7 @@ export function decodeOps({ type, body }: WriteRequest): readonly WriteOp[] | nu
 }
 
 /** Returns whether the operation can make its whole request fail with MARSHALLINGERROR. */
-function isMalformed({ type, record: { path, acl, flags = 0 } }: WriteOp): boolean {
+export function isMalformed({ type, record: { path, acl, flags = 0 } }: WriteOp): boolean {
   const isRead = type === OpCode.getData || type === OpCode.getChildren;
   return isRead || path === null || acl === null || flags > CreateMode.PERSISTENT_SEQUENTIAL_WITH_TTL;
 }

@@ -1,10 +1,12 @@
 import { CreateMode, Perms } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
+import type { PrepOptions } from "../../../../src/core/requests/writes/prepContext.ts";
 import { getLimitsPath, getStatsPath, quotaRoot } from "../../../../src/core/tree/quota/statsTrack.ts";
 import { openAcl } from "../../../harness/coreClient.ts";
 import type { SeededRandom } from "../../random.ts";
 import type { Request } from "../clients/codec.ts";
 import type { ReferenceTree } from "../oracles/referenceTree.ts";
+import { generateEdgeCaseWrite } from "./edgeCaseWrites.ts";
 import { encodeNumber } from "./workload.ts";
 
 const rootPath = "/conflicts";
@@ -19,6 +21,7 @@ export function generateConflictingWrites(
   random: SeededRandom,
   tree: ReferenceTree,
   count: number,
+  { enforceQuota }: PrepOptions,
 ): Request[] {
   const pick = <T>(values: readonly T[]): T => values[random.nextInt(values.length)];
   const generateData = (): Uint8Array => encodeNumber(random.nextInt(100), random.nextInt(12));
@@ -26,7 +29,7 @@ export function generateConflictingWrites(
   const guess = (version = 0): number => (random.chance(0.5) ? -1 : version + random.nextInt(2));
   const generateAcl = (): typeof openAcl => {
     if (random.chance(0.7)) return openAcl;
-    const perms = Perms.ALL & ~pick([Perms.READ, Perms.WRITE, Perms.CREATE, Perms.DELETE]);
+    const perms = Perms.ALL & ~pick([Perms.READ, Perms.WRITE, Perms.CREATE, Perms.DELETE, Perms.ADMIN]);
     const id = { scheme: "ip", id: `10.1.0.${97 + random.nextInt(4)}` };
     return [
       { ...openAcl[0], perms },
@@ -35,17 +38,19 @@ export function generateConflictingWrites(
   };
   const generateOp = (isInMulti: boolean): Request => {
     const path = pick(paths);
+    if (random.chance(0.15)) return generateEdgeCaseWrite(random, path, isInMulti);
     const znode = tree.get(path);
     const roll = random.next();
     if (roll < 0.35) {
       const flags = pick([PERSISTENT, PERSISTENT, PERSISTENT, EPHEMERAL, EPHEMERAL, CONTAINER]);
+      const type = pick([OpCode.create, OpCode.create2]);
       const body = { path, data: generateData(), acl: generateAcl(), flags };
       if (random.chance(0.1))
         return {
-          type: OpCode.create,
+          type,
           body: { ...body, path: `${rootPath}/s-`, flags: EPHEMERAL_SEQUENTIAL },
         };
-      return { type: flags === CONTAINER ? OpCode.createContainer : OpCode.create, body };
+      return { type: flags === CONTAINER ? OpCode.createContainer : type, body };
     }
     const version = guess(znode?.version);
     if (roll < 0.65) return { type: OpCode.delete, body: { path, version } };
@@ -59,20 +64,23 @@ export function generateConflictingWrites(
       : toMulti(Array.from({ length: 2 + random.nextInt(3) }, () => generateOp(true))),
   );
   if (tree.get(rootPath) === null) requests.unshift(createPersistent(rootPath, null));
-  if (random.chance(0.1)) requests.unshift(toggleQuota(random, tree));
+  const hasQuota = tree.get(getLimitsPath(rootPath)) !== null;
+  if (random.chance(enforceQuota && !hasQuota ? 0.6 : 0.15)) requests.unshift(changeQuota(random, tree));
   return requests;
 }
 
-/** Sets or removes a quota that is small enough for these znodes to exceed. */
-function toggleQuota(random: SeededRandom, tree: ReferenceTree): Request {
+/** Sets, changes or removes a quota that is small enough for these znodes to exceed. */
+function changeQuota(random: SeededRandom, tree: ReferenceTree): Request {
   const quotaPaths = [`${quotaRoot}${rootPath}`, getLimitsPath(rootPath), getStatsPath(rootPath)];
-  if (tree.get(quotaPaths[0]) !== null)
-    return toMulti(
-      quotaPaths.reverse().map((path) => ({ type: OpCode.delete, body: { path, version: -1 } })),
-    );
-  const hardLimits = `byteHardLimit=${10 + random.nextInt(30)};countHardLimit=${2 + random.nextInt(5)}`;
-  const data = Buffer.from(`count=-1,bytes=-1=;${hardLimits}`);
-  return toMulti(quotaPaths.map((path) => createPersistent(path, data)));
+  const pickLimit = (max: number, rate: number): number => (random.chance(rate) ? random.nextInt(max) : -1);
+  // A soft limit never rejects a write.
+  const softLimits = `count=${pickLimit(4, 0.4)},bytes=${pickLimit(10, 0.4)}`;
+  const hardLimits = `byteHardLimit=${pickLimit(30, 0.7)};countHardLimit=${pickLimit(7, 0.7)}`;
+  const data = Buffer.from(`${softLimits}=;${hardLimits}`);
+  if (tree.get(quotaPaths[0]) === null)
+    return toMulti(quotaPaths.map((path) => createPersistent(path, data)));
+  if (random.chance(0.5)) return { type: OpCode.setData, body: { path: quotaPaths[1], data, version: -1 } };
+  return toMulti(quotaPaths.reverse().map((path) => ({ type: OpCode.delete, body: { path, version: -1 } })));
 }
 
 function createPersistent(path: string, data: Uint8Array | null): Request {

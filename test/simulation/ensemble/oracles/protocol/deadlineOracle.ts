@@ -7,15 +7,21 @@ import type { LearnerHandler } from "../../../../../src/core/zab/leader/learnerH
 import { toHex } from "../reporter.ts";
 import type { Member } from "./member.ts";
 
+/** One activity can be reported several times, because a resume touches the session at each of its steps. */
+const maxReportsPerActivity = 4;
+
 /**
  * Checks that each kind of session activity takes effect at the step that receives it. The server that
  * expires the session must move its deadline, and any other server must report it in its next PING. A lost
- * touch rarely ends a session, because the next touch hides it.
+ * touch rarely ends a session, because the next touch hides it. No activity may keep a session alive for
+ * more than a tick beyond its timeout.
  */
 export class DeadlineOracle {
   readonly #member: Member;
   /** The timeout of each session that this learner's next PING must report. */
   readonly #unreportedTimeouts = new Map<bigint, number>();
+  /** How many PINGs have reported each session since its last activity. */
+  readonly #reportCounts = new Map<bigint, number>();
 
   constructor(member: Member) {
     this.#member = member;
@@ -30,6 +36,7 @@ export class DeadlineOracle {
   onServing(): void {
     const server = this.#server;
     this.#unreportedTimeouts.clear();
+    this.#reportCounts.clear();
     if (server?.role.kind !== "leader") return;
     for (const [sessionId, timeoutMs] of server.timeouts) {
       if (server.sessions.get(sessionId) === undefined)
@@ -42,19 +49,25 @@ export class DeadlineOracle {
   onFrame(connection: ClientConnection, frame: Uint8Array, deliver: () => void): void {
     const { phase } = connection;
     const server = this.#server;
+    const previousDeadlineMs = connection.session?.expiryMs ?? 0;
     deliver();
+    this.#reportCounts.delete(connection.sessionId);
     if (server === null || server !== this.#server || connection.stale) return;
     const { sessionId, sessionTimeoutMs } = connection;
     if (phase === "new" && server.role.kind === "leader")
       return this.#checkHandshake(sessionId, sessionTimeoutMs);
+    const session = server.sessions.get(sessionId);
+    // A learner applies the new timeout of a local session only when the resume completes.
+    if (phase === "new" && session?.local === true)
+      return this.#checkDeadline(sessionId, Math.min(sessionTimeoutMs, session.timeoutMs), "a handshake");
     if (phase !== "open" || frame.length < 8) return;
     const type = new JuteReader(frame, 4).readInt();
-    const session = server.sessions.get(sessionId);
     if (type === OpCode.auth || type === OpCode.sasl || session === undefined || session.closing) return;
     // The connection of a moved session can have another timeout than the session.
-    if (session.local || server.role.kind === "leader")
+    if (session.local || server.role.kind === "leader") {
       this.#checkDeadline(sessionId, Math.min(sessionTimeoutMs, session.timeoutMs), "a request");
-    else if (server.role.kind === "learner") this.#unreportedTimeouts.set(sessionId, sessionTimeoutMs);
+      this.#checkExtension(sessionId, previousDeadlineMs, sessionTimeoutMs);
+    } else if (server.role.kind === "learner") this.#unreportedTimeouts.set(sessionId, sessionTimeoutMs);
   }
 
   /** Observes a packet from a learner, which `deliver` passes to the leader or observer master. */
@@ -64,6 +77,9 @@ export class DeadlineOracle {
     if (server === null || data === null || handler.phase !== "serving") return deliver();
     const touches = hasTouches && data.length > 0 ? TouchTable.decode(data) : [];
     const previousDeadlinesMs = touches.map(({ sessionId }) => server.sessions.get(sessionId)?.expiryMs ?? 0);
+    const previousTimeoutsMs = touches.map(({ sessionId }) => server.sessions.get(sessionId)?.timeoutMs);
+    for (const { sessionId } of touches) this.#reportCounts.delete(sessionId);
+    if (type === PacketType.REVALIDATE) this.#reportCounts.delete(new JuteReader(data).readLong());
     deliver();
     if (server !== this.#server || handler.isClosed) return;
     if (server.role.kind !== "leader") {
@@ -85,14 +101,27 @@ export class DeadlineOracle {
       const remainingMs = previousDeadlinesMs[index] - server.clock.monotonicMs;
       const activity = type === PacketType.PING ? "a touch" : "a lease renewal";
       this.#checkDeadline(sessionId, Math.max(timeout, remainingMs), activity);
+      const ownTimeoutsMs = touches.flatMap((touch) =>
+        touch.sessionId === sessionId ? [touch.timeout] : [],
+      );
+      this.#checkExtension(sessionId, previousDeadlinesMs[index], Math.max(...ownTimeoutsMs));
+      const session = server.sessions.get(sessionId);
+      if (session === undefined || session.owner === null || session.owner === handler) continue;
+      if (session.timeoutMs !== previousTimeoutsMs[index])
+        this.#member.report(`took the timeout of session ${toHex(sessionId)} from a server that it has left`);
     }
   }
 
   /** Checks a PING that this learner sends. */
   onPingSent(data: Uint8Array | null): void {
     const server = this.#server;
-    if (server === null || this.#unreportedTimeouts.size === 0) return;
+    if (server === null) return;
     const touches = data === null ? [] : TouchTable.decode(data);
+    for (const id of new Set(touches.map(({ sessionId }) => sessionId))) {
+      const count = (this.#reportCounts.get(id) ?? 0) + 1;
+      this.#reportCounts.set(id, count);
+      if (count > maxReportsPerActivity) this.#member.report(`keeps reporting the idle session ${toHex(id)}`);
+    }
     for (const [id, timeoutMs] of this.#unreportedTimeouts) {
       const isReported = touches.some(({ sessionId, timeout }) => sessionId === id && timeout === timeoutMs);
       if (!isReported && server.timeouts.has(id) && server.sessions.get(id)?.closing !== true)
@@ -108,6 +137,17 @@ export class DeadlineOracle {
         `gave session ${toHex(sessionId)} the timeout ${session.timeoutMs} instead of ${timeoutMs}`,
       );
     this.#checkDeadline(sessionId, timeoutMs, "a handshake");
+  }
+
+  #checkExtension(sessionId: bigint, previousDeadlineMs: number, timeoutMs: number): void {
+    const server = this.#server;
+    const session = server?.sessions.get(sessionId);
+    if (server === null || session === undefined || session.expiryMs <= previousDeadlineMs) return;
+    const remainingMs = session.expiryMs - server.clock.monotonicMs;
+    if (remainingMs > Math.max(timeoutMs, session.timeoutMs) + server.options.tickTimeMs)
+      this.#member.report(
+        `extended session ${toHex(sessionId)} with timeout ${timeoutMs} by ${remainingMs} ms`,
+      );
   }
 
   #checkDeadline(sessionId: bigint, minRemainingMs: number, activity: string): void {

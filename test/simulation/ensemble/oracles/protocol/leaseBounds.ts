@@ -56,9 +56,14 @@ export class LeaseBounds {
     else if (type === PacketType.REQUEST) {
       const requestType = new JuteReader(data, 12).readInt();
       if (requestType === OpCode.sync) this.#lastSyncMs = sentMs;
-      // The upgrade of a local session starts its timeout at the leader.
-      else if (requestType === OpCode.createSession) this.#touch(new JuteReader(data).readLong(), sentMs);
+      else if (requestType === OpCode.createSession) this.#onUpgrade(server, new JuteReader(data).readLong());
     }
+  }
+
+  /** The upgrade of a local session starts its first timeout at the leader, which may be the shorter one. */
+  #onUpgrade({ sessions, clock }: ZooKeeperServer, sessionId: bigint): void {
+    const { timeoutMs = 0, initialTimeoutMs = 0 } = sessions.get(sessionId) ?? {};
+    this.#touch(sessionId, clock.monotonicMs - Math.max(0, timeoutMs - initialTimeoutMs));
   }
 
   /** Call before this learner handles the packet. */

@@ -17,11 +17,11 @@ import { ElectionOracle } from "./electionOracle.ts";
 import { LeaderOracle } from "./leaderOracle.ts";
 import { LeaseOracle } from "./leaseOracle.ts";
 import { Member } from "./member.ts";
+import { MemberSessionOracles } from "./memberSessionOracles.ts";
 import { tapPackets } from "./packetTap.ts";
 import { ParticipationOracle } from "./participationOracle.ts";
 import { PendingChangesOracle } from "./pendingChangesOracle.ts";
 import { ReadBarrierOracle } from "./readBarrierOracle.ts";
-import { checkResumeDecisions } from "./resumeOracle.ts";
 import { SessionOracle } from "./sessionOracle.ts";
 import { TreeOracle } from "./treeOracle.ts";
 
@@ -35,6 +35,8 @@ interface MemberOracles {
   readonly deadlines: DeadlineOracle;
   /** Null in the previous release. */
   readonly leases: LeaseOracle | null;
+  /** Null in the previous release. */
+  readonly sessions: MemberSessionOracles | null;
   /** Null unless the member won its last election. */
   leader: LeaderOracle | null;
   /** Null unless the member has served as a leader since its last election. */
@@ -82,6 +84,7 @@ export class ProtocolOracles {
       tree: new TreeOracle(member),
       deadlines: new DeadlineOracle(member),
       leases: member.isCurrentRelease ? new LeaseOracle(member) : null,
+      sessions: member.isCurrentRelease ? new MemberSessionOracles(member) : null,
       leader: null,
       readBarrier: null,
       connection: null,
@@ -100,6 +103,7 @@ export class ProtocolOracles {
       oracles.readBarrier?.onStep();
       oracles.tree.onStep();
       oracles.leases?.onStep();
+      oracles.sessions?.onStep();
       if (process.core !== null) oracles.pendingChanges?.onStep();
     };
     const notify = process.notify.bind(process);
@@ -133,7 +137,7 @@ export class ProtocolOracles {
       oracles.leases?.bounds.onServing(server);
       const isCurrentLeader = member.isCurrentRelease && server.role.kind === "leader";
       oracles.pendingChanges = isCurrentLeader ? new PendingChangesOracle(member, server) : null;
-      if (isCurrentLeader) checkResumeDecisions(member, server);
+      oracles.sessions?.onServing(server);
       return server;
     };
   }
@@ -194,8 +198,12 @@ export class ProtocolOracles {
       master.readBarrier?.onSent(connection, type, zxid);
       if (type === PacketType.PING) learner.deadlines.onPingSent(data);
       learner.leases?.bounds.onSentToMaster(type, data);
+      master.sessions?.onSentByLearner(type, data);
     });
-    tapPackets(masterSocket, (type, zxid, data) => connection.onMasterPacket(type, zxid, data));
+    tapPackets(masterSocket, (type, zxid, data) => {
+      connection.onMasterPacket(type, zxid, data);
+      master.sessions?.onSentToLearner(masterSocket, type, data);
+    });
   }
 
   /** Call before the history learns of the role. `epoch` is null for a learner. */

@@ -4,6 +4,7 @@ import { OpCode } from "../../../../../protocol/opcodes.ts";
 import { ConnectRequest, ConnectResponse } from "../../../../../protocol/records/client.ts";
 import { PacketType, type QuorumPacket } from "../../../../../protocol/records/quorum.ts";
 import { LoggedTxn } from "../../../../../protocol/records/txnCodec.ts";
+import { getEpoch } from "../../../../../protocol/zxidAndHex.ts";
 import type { ClientConnection } from "../../../../../src/core/requests/clients/clientConnection.ts";
 import type { Cluster } from "../../cluster.ts";
 import type { History } from "../history.ts";
@@ -21,6 +22,8 @@ interface Handshake {
   readonly request: ConnectRequest;
   /** Whether the session was global and live when the request arrived. */
   readonly wasLive: boolean;
+  /** The last write that any leader had proposed for the session when the request arrived, or 0. */
+  readonly lastWriteZxid: bigint;
 }
 
 /** Checks the handshakes of all members, the owner of each session, and how late sessions expire. */
@@ -32,6 +35,10 @@ export class SessionOracle {
   readonly #timeoutMsById = new Map<bigint, number>();
   /** The shortest timeout with which a client has tried to resume each session. */
   readonly #minTimeoutMsById = new Map<bigint, number>();
+  /** The longest timeout with which a client has tried to resume each session. */
+  readonly #maxTimeoutMsById = new Map<bigint, number>();
+  readonly #passwords = new Set<string>();
+  readonly #lastWriteZxidById = new Map<bigint, bigint>();
   /** For each leader's server, the learner connection or the member on which a session last resumed. */
   readonly #ownersByLeader = new WeakMap<object, Map<bigint, object>>();
   /** The learner connection whose REQUEST a leader is handling. */
@@ -54,16 +61,31 @@ export class SessionOracle {
     const { sessionId, lastZxidSeen } = request;
     const isAhead = lastZxidSeen > (member.process.core?.lastProcessedZxid ?? lastZxidSeen);
     if (isAhead) member.recordCase("clients ahead of their server");
-    this.#handshakes.set(connection, { member, request, wasLive: this.#history.liveSessions.has(sessionId) });
-    const timeoutMs = Math.max(request.timeOut, this.#cluster.settings.server.minSessionTimeoutMs);
-    if (timeoutMs < this.#getMinTimeoutMs(sessionId)) {
+    const wasLive = this.#history.liveSessions.has(sessionId);
+    const lastWriteZxid = this.#lastWriteZxidById.get(sessionId) ?? 0n;
+    this.#handshakes.set(connection, { member, request, wasLive, lastWriteZxid });
+    const timeoutMs = this.#negotiateTimeout(request);
+    const password = this.#passwordById.get(sessionId);
+    const hasWrongPassword = password !== undefined && password !== formatPassword(request.passwd);
+    if (!hasWrongPassword && timeoutMs > (this.#maxTimeoutMsById.get(sessionId) ?? Infinity)) {
+      this.#maxTimeoutMsById.set(sessionId, timeoutMs);
+      member.recordCase("resumes with a longer timeout");
+    }
+    if (!hasWrongPassword && timeoutMs < this.#getMinTimeoutMs(sessionId)) {
       this.#minTimeoutMsById.set(sessionId, timeoutMs);
       member.recordCase("resumes with a shorter timeout");
     }
     deliver();
     if (isAhead && (connection.phase === "connecting" || connection.phase === "open"))
       member.report(`did not reject a client that has seen the later zxid ${toHex(lastZxidSeen)}`);
+    if (hasWrongPassword && connection.phase === "connecting")
+      member.report(`started to resume session ${toHex(sessionId)} with a wrong password`);
     if (sessionId !== 0n && connection.sessionId === sessionId) this.#setOwner(member, sessionId, member);
+  }
+
+  #negotiateTimeout({ timeOut }: ConnectRequest): number {
+    const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#cluster.settings.server;
+    return Math.min(Math.max(timeOut, minSessionTimeoutMs), maxSessionTimeoutMs);
   }
 
   /** Observes a learner's packet, which `deliver` passes to the leader. */
@@ -92,9 +114,22 @@ export class SessionOracle {
   }
 
   onProposed(member: Member, data: Uint8Array, request: WriteRequest): void {
-    if (writeOpCodes.has(request.type)) this.#checkOwner(member, data, request.sessionId);
-    else if (request.type === OpCode.closeSession && !request.isFromClient)
-      this.#checkExpiryTimeout(member, request.sessionId);
+    const { type, sessionId } = request;
+    if (writeOpCodes.has(type)) {
+      // The zxid follows the session ID and the cxid.
+      this.#lastWriteZxidById.set(sessionId, new JuteReader(data, 12).readLong());
+      this.#checkOwner(member, data, sessionId);
+    } else if (type === OpCode.closeSession && !request.isFromClient)
+      this.#checkExpiryTimeout(member, sessionId);
+    else if (type === OpCode.createSession && this.#cluster.settings.server.localSessionsEnabled)
+      this.#checkUpgradeTimeout(member, request);
+  }
+
+  /** An upgrade logs the timeout that the session was created with. */
+  #checkUpgradeTimeout(member: Member, { sessionId, body }: WriteRequest): void {
+    const timeoutMs = this.#timeoutMsById.get(sessionId);
+    if (timeoutMs !== undefined && body.length >= 4 && new JuteReader(body).readInt() !== timeoutMs)
+      member.report(`upgraded session ${toHex(sessionId)} without its first timeout ${timeoutMs}`);
   }
 
   /** `SessionActivity` compares the idle time with the leader's timeout, so that timeout must be right. */
@@ -129,7 +164,8 @@ export class SessionOracle {
     const response = ConnectResponse.read(reader);
     const { member, request } = handshake;
     if (response.timeOut <= 0) return this.#checkRejection(handshake);
-    const problem = this.#findHandshakeProblem(request, response);
+    const problem =
+      this.#findHandshakeProblem(member, request, response) ?? findAttachmentProblem(handshake, connection);
     if (problem !== null) member.report(`accepted session ${toHex(response.sessionId)} ${problem}`);
   }
 
@@ -143,19 +179,27 @@ export class SessionOracle {
     member.reportDataLoss(`told a client that the live session ${toHex(sessionId)} had expired`);
   }
 
-  #findHandshakeProblem(request: ConnectRequest, response: ConnectResponse): string | null {
-    const { minSessionTimeoutMs, maxSessionTimeoutMs, localSessionsEnabled } = this.#cluster.settings.server;
+  #findHandshakeProblem(member: Member, request: ConnectRequest, response: ConnectResponse): string | null {
+    const { localSessionsEnabled } = this.#cluster.settings.server;
     const { sessionId, timeOut } = response;
-    if (timeOut !== Math.min(Math.max(request.timeOut, minSessionTimeoutMs), maxSessionTimeoutMs))
+    if (timeOut !== this.#negotiateTimeout(request))
       return `with timeout ${timeOut}, although the client requested ${request.timeOut}`;
     const password = this.#passwordById.get(sessionId);
     if (request.sessionId !== 0n) {
       if (request.sessionId !== sessionId) return `instead of ${toHex(request.sessionId)}`;
-      return formatPassword(request.passwd) === password ? null : "with a wrong password";
+      if (formatPassword(request.passwd) !== password) return "with a wrong password";
+      return formatPassword(response.passwd) === password ? null : "and changed its password";
     }
     if (password !== undefined) return "as new, although its ID was issued before";
-    this.#passwordById.set(sessionId, formatPassword(response.passwd));
+    if (BigInt.asUintN(8, sessionId >> 56n) !== member.sid) return "with the ID of another server";
+    const newPassword = formatPassword(response.passwd);
+    if (this.#passwords.has(newPassword)) return "with the password of another session";
+    this.#passwords.add(newPassword);
+    this.#passwordById.set(sessionId, newPassword);
     this.#timeoutMsById.set(sessionId, timeOut);
+    this.#maxTimeoutMsById.set(sessionId, timeOut);
+    const loggedTimeoutMs = member.process.core?.timeouts.get(sessionId) ?? timeOut;
+    if (loggedTimeoutMs !== timeOut) return `with timeout ${timeOut}, but logged ${loggedTimeoutMs}`;
     const { liveSessions, closedSessions } = this.#history;
     const isCommitted = liveSessions.has(sessionId) || closedSessions.has(sessionId);
     return isCommitted || localSessionsEnabled ? null : "before its creation was committed";
@@ -165,8 +209,7 @@ export class SessionOracle {
   expectExpiry(sessionId: bigint): void {
     const { time, settings, reporter } = this.#cluster;
     if (!this.#history.liveSessions.has(sessionId)) return;
-    // A new leader uses the session's first timeout, which is also its longest.
-    const timeoutMs = this.#timeoutMsById.get(sessionId) ?? settings.server.maxSessionTimeoutMs;
+    const timeoutMs = this.#maxTimeoutMsById.get(sessionId) ?? settings.server.maxSessionTimeoutMs;
     // The last touch takes up to a tick to reach the leader, and the expiry is rounded up to the next tick.
     const limitMs = (timeoutMs + 2 * settings.server.tickTimeMs) * 1.02 + maxCommitMs;
     time.schedule(limitMs, () => {
@@ -178,6 +221,28 @@ export class SessionOracle {
         );
     });
   }
+}
+
+/** Checks the state of a connection whose server is sending the response that accepts its session. */
+function findAttachmentProblem(
+  { member, lastWriteZxid }: Handshake,
+  connection: ClientConnection,
+): string | null {
+  const { core, data } = member.process;
+  const { session, sessionId, sessionTimeoutMs } = connection;
+  if (!member.isCurrentRelease || core === null || session === null || connection.phase !== "open")
+    return null;
+  for (const other of core.connections)
+    if (other !== connection && other.sessionId === sessionId && other.phase === "open")
+      return "while the same server still served its previous connection";
+  // On a leader, a later resume through another server can change the timeout.
+  if ((session.local || core.role.kind !== "leader") && session.timeoutMs !== sessionTimeoutMs)
+    return `with timeout ${sessionTimeoutMs}, but uses ${session.timeoutMs}`;
+  if (core.role.kind === "readOnly" || lastWriteZxid <= core.lastProcessedZxid) return null;
+  if (getEpoch(lastWriteZxid) !== data?.epochs.current) return null;
+  for (const entry of connection.queuedRequests)
+    if (!entry.isHeld && (entry.barrierZxid ?? 0n) >= lastWriteZxid) return null;
+  return `without holding its requests until its write ${toHex(lastWriteZxid)} is applied`;
 }
 
 function decodeConnectRequest(frame: Uint8Array): ConnectRequest | null {

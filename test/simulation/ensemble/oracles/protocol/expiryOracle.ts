@@ -1,0 +1,101 @@
+import type { ClientConnection } from "../../../../../src/core/requests/clients/clientConnection.ts";
+import type { Session } from "../../../../../src/core/requests/sessions/sessionTracker.ts";
+import type { ZooKeeperServer } from "../../../../../src/core/requests/zooKeeperServer.ts";
+import { toHex } from "../reporter.ts";
+import type { Member } from "./member.ts";
+
+const checkIntervalMs = 50;
+/** Time that a server gets to run its timers, and to work through a batch of expired sessions. */
+const maxDelayMs = 200;
+
+/** When a session was first seen to be closing, and its deadline at that time. */
+interface Closing {
+  readonly sinceMs: number;
+  readonly expiryMs: number;
+}
+
+/**
+ * Checks the end of each session on one server: the session expires when its deadline has passed, stays
+ * closing until its close is applied, and then loses its connection. The next election would hide a session
+ * that never expires.
+ */
+export class ExpiryOracle {
+  readonly #member: Member;
+  readonly #server: ZooKeeperServer;
+  /** The sessions that this server must expire. */
+  readonly #closingBySession = new Map<Session<ClientConnection>, Closing | null>();
+  /** The connections whose session has been in this server's session table. */
+  readonly #globalConnections = new WeakSet<ClientConnection>();
+  #nextCheckMs = 0;
+  #checkedZxid = -1n;
+
+  constructor(member: Member, server: ZooKeeperServer) {
+    this.#member = member;
+    this.#server = server;
+  }
+
+  onStep(): void {
+    const { nowMs } = this.#member.cluster.time;
+    const server = this.#server;
+    if (nowMs < this.#nextCheckMs || server.stopped) return;
+    this.#nextCheckMs = nowMs + checkIntervalMs;
+    for (const connection of server.connections) this.#checkConnection(connection);
+    if (server.role.kind !== "readOnly" && server.lastProcessedZxid !== this.#checkedZxid) this.#checkTable();
+    for (const [session, closing] of this.#closingBySession) this.#checkSession(session, closing);
+  }
+
+  #watch(session: Session<ClientConnection>): void {
+    if (!this.#closingBySession.has(session)) this.#closingBySession.set(session, null);
+  }
+
+  #checkConnection(connection: ClientConnection): void {
+    const { session, sessionId } = connection;
+    if (session === null || connection.phase !== "open") return;
+    if (session.local) this.#watch(session);
+    else if (this.#server.timeouts.has(sessionId)) this.#globalConnections.add(connection);
+    else if (this.#globalConnections.has(connection))
+      this.#report(sessionId, "is still connected after its end");
+  }
+
+  /** Compares the replicated session table with the history. A leader must track each session in it. */
+  #checkTable(): void {
+    const { history } = this.#member;
+    const { timeouts, sessions, role, lastProcessedZxid } = this.#server;
+    this.#checkedZxid = lastProcessedZxid;
+    const expected = history.getSessions(history.getLastTxnZxid(lastProcessedZxid));
+    if (timeouts.size !== expected.size || [...expected].some(([id, ms]) => timeouts.get(id) !== ms))
+      this.#member.reportDataLoss(`has a wrong session table at ${toHex(lastProcessedZxid)}`);
+    if (role.kind !== "leader") return;
+    for (const id of timeouts.keys()) {
+      const session = sessions.get(id);
+      if (session?.local === false) this.#watch(session);
+      else this.#report(id, "is committed, but not tracked as a global session");
+    }
+  }
+
+  #checkSession(session: Session<ClientConnection>, closing: Closing | null): void {
+    const { sessions, role, clock, writePath } = this.#server;
+    const { id, expiryMs } = session;
+    if (sessions.get(id) !== session || (!session.local && role.kind !== "leader"))
+      return void this.#closingBySession.delete(session);
+    const { cluster, process } = this.#member;
+    const hasRunTimers = cluster.time.nowMs > process.pausedUntilMs + maxDelayMs;
+    const nowMs = clock.monotonicMs;
+    if (closing === null) {
+      if (session.closing) this.#closingBySession.set(session, { sinceMs: nowMs, expiryMs });
+      else if (hasRunTimers && nowMs > expiryMs + maxDelayMs)
+        this.#report(id, `is alive ${nowMs - expiryMs} ms after its deadline`);
+      return;
+    }
+    if (!session.closing || expiryMs !== closing.expiryMs)
+      this.#report(id, "was renewed while it was closing");
+    // A close can wait for the commit of earlier closes.
+    const canPropose = writePath.outstandingCount === 0 && !writePath.isClosed;
+    if (hasRunTimers && canPropose && nowMs > closing.sinceMs + maxDelayMs)
+      this.#report(id, "is closing, but no close is in flight");
+  }
+
+  #report(sessionId: bigint, problem: string): void {
+    this.#member.report(`has the session ${toHex(sessionId)}, which ${problem}`);
+  }
+}
