@@ -5,6 +5,7 @@ import type { Mutants } from "./mutant.ts";
 import { electionMutants, reconfigurationMutants, syncMutants } from "./quorum.ts";
 import { regressionMutants } from "./regressions.ts";
 import { serviceMutants, staleReadMutants } from "./service.ts";
+import { sessionMutants } from "./sessions.ts";
 import { diskMutants, unreadableFileMutants, repairMutants } from "./storage.ts";
 import { workloadMutants } from "./workloads.ts";
 
@@ -21,6 +22,7 @@ export const mutants: Mutants = {
   ...reconfigurationMutants,
   ...repairMutants,
   ...serviceMutants,
+  ...sessionMutants,
   ...syncMutants,
   ...workloadMutants,
 };
