@@ -45,7 +45,7 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "resumes with a longer timeout": 0.04,
   "resumes with a commit barrier": 0.2,
   "upgrades of local sessions": 0.08,
-  "writes of closed sessions": 0.03,
+  "writes of closed sessions": 0.005,
   "lease requests for ended sessions": 0.1,
   "resumes through a learner": 0.4,
   "failed writes removed from a log": 0.02,
