@@ -4,7 +4,9 @@ import type { ZooKeeperServer } from "../../../../../src/core/requests/zooKeeper
 import { toHex } from "../reporter.ts";
 import type { Member } from "./member.ts";
 
-const checkIntervalMs = 50;
+const checkIntervalMs = 100;
+/** A wrong session table stays wrong, so the expensive comparison can be rare. */
+const tableCheckIntervalMs = 1000;
 /** Time that a server gets to run its timers, and to work through a batch of expired sessions. */
 const maxDelayMs = 200;
 
@@ -27,7 +29,7 @@ export class ExpiryOracle {
   /** The connections whose session has been in this server's session table. */
   readonly #globalConnections = new WeakSet<ClientConnection>();
   #nextCheckMs = 0;
-  #checkedZxid = -1n;
+  #nextTableCheckMs = 0;
 
   constructor(member: Member, server: ZooKeeperServer) {
     this.#member = member;
@@ -40,7 +42,11 @@ export class ExpiryOracle {
     if (nowMs < this.#nextCheckMs || server.stopped) return;
     this.#nextCheckMs = nowMs + checkIntervalMs;
     for (const connection of server.connections) this.#checkConnection(connection);
-    if (server.role.kind !== "readOnly" && server.lastProcessedZxid !== this.#checkedZxid) this.#checkTable();
+    if (server.role.kind !== "readOnly" && nowMs >= this.#nextTableCheckMs) {
+      this.#nextTableCheckMs = nowMs + tableCheckIntervalMs;
+      this.#checkTable();
+    }
+    if (server.role.kind === "leader") this.#watchGlobalSessions();
     for (const [session, closing] of this.#closingBySession) this.#checkSession(session, closing);
   }
 
@@ -57,15 +63,17 @@ export class ExpiryOracle {
       this.#report(sessionId, "is still connected after its end");
   }
 
-  /** Compares the replicated session table with the history. A leader must track each session in it. */
+  /** Compares the replicated session table with the history. */
   #checkTable(): void {
     const { history } = this.#member;
-    const { timeouts, sessions, role, lastProcessedZxid } = this.#server;
-    this.#checkedZxid = lastProcessedZxid;
+    const { timeouts, lastProcessedZxid } = this.#server;
     const expected = history.getSessions(history.getLastTxnZxid(lastProcessedZxid));
     if (timeouts.size !== expected.size || [...expected].some(([id, ms]) => timeouts.get(id) !== ms))
       this.#member.reportDataLoss(`has a wrong session table at ${toHex(lastProcessedZxid)}`);
-    if (role.kind !== "leader") return;
+  }
+
+  #watchGlobalSessions(): void {
+    const { timeouts, sessions } = this.#server;
     for (const id of timeouts.keys()) {
       const session = sessions.get(id);
       if (session?.local === false) this.#watch(session);
