@@ -10,6 +10,7 @@ import type { FaultModel } from "../faultModel.ts";
 import type { History } from "../history.ts";
 import { toHex } from "../reporter.ts";
 import type { WriteRequest } from "../writeOracle.ts";
+import { checkStoredConfigs } from "./configStoreOracle.ts";
 import { ConnectionOracle } from "./connectionOracle.ts";
 import { DeadlineOracle } from "./deadlineOracle.ts";
 import { DurabilityOracle } from "./durabilityOracle.ts";
@@ -98,6 +99,7 @@ export class ProtocolOracles {
         hasStarted = true;
         this.#instrumentPeer(oracles, process.peer);
         oracles.tree.onRecovered();
+        checkStoredConfigs(member, process.peer);
       }
       handleInput(callback);
       oracles.readBarrier?.onStep();
