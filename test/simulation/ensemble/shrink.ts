@@ -1,4 +1,5 @@
 import { EnsembleSimulation, type SimulationOptions, type SimulationResult } from "./simulation.ts";
+import { storageViolationPrefix } from "./storage/storageExercise.ts";
 
 /** Maximum number of shrinking attempts, so that a failure is reported quickly. */
 const maxAttempts = 120;
@@ -15,10 +16,12 @@ export interface MinimizedRun {
  */
 export async function shrink(options: SimulationOptions, result: SimulationResult): Promise<MinimizedRun> {
   let smallestRun: MinimizedRun = { options, result };
+  // The storage exercise does not depend on the faults or the clients, and they do not depend on it.
+  if (result.violations.at(0)?.startsWith(storageViolationPrefix) === true) return smallestRun;
   let attempts = 0;
   const tryCandidate = async (candidate: SimulationOptions): Promise<boolean> => {
     if (++attempts > maxAttempts) return false;
-    const candidateResult = await new EnsembleSimulation({ ...candidate }).run();
+    const candidateResult = await new EnsembleSimulation({ ...candidate, hasStorageExercise: false }).run();
     // Reject a candidate that fails differently or injects more faults. Either can happen, because changing
     // the duration or the client count changes the random sequence.
     if (

@@ -29,6 +29,7 @@ import { SettingSampler, type SettingOverrides } from "./settingSampler.ts";
 import { sampleSettings, type Settings } from "./settings.ts";
 import { SimulatedNetwork } from "./simulatedNetwork.ts";
 import type { SimulatedProcess } from "./simulatedProcess.ts";
+import { StorageExercise } from "./storage/storageExercise.ts";
 import { Swarm } from "./swarm.ts";
 import { runTrials } from "./trials/runTrials.ts";
 import { VirtualTime } from "./virtualTime.ts";
@@ -66,6 +67,8 @@ export interface SimulationOptions {
   readonly lastRelease?: Release | null;
   /** Zero-based indexes of the faults to skip. Used for shrinking. */
   readonly skippedFaults?: ReadonlySet<number>;
+  /** Whether to run the storage exercise first. By default, it runs unless `faultKinds` selects faults. */
+  readonly hasStorageExercise?: boolean;
   /** Whether `digest` also covers every vote, packet, disk operation and reply, with its time. */
   readonly shouldHashOutput?: boolean;
 }
@@ -235,6 +238,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     const startMs = this.time.nowMs;
     applyConstants(this.settings.constants);
     if ((this.#options.faultKinds ?? []).length === 0) runTrials(this.#options.seed, this);
+    await this.#exerciseStorage();
     if (!this.settings.hasStaticGrowth)
       for (const sid of this.sids)
         this.#cluster.schedule(this.#random.nextInt(300), () => this.#cluster.restart(sid));
@@ -266,6 +270,16 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   }
 
   // ---- phases ----
+
+  async #exerciseStorage(): Promise<void> {
+    const { seed, faultKinds = [], hasStorageExercise = faultKinds.length === 0 } = this.#options;
+    if (!hasStorageExercise) return;
+    const exercise = new StorageExercise(seed, this.settings.storage, (name) => this.recordCase(name));
+    const violation = await exercise.run();
+    if (violation === null) return;
+    for (const line of exercise.trace) this.trace(0n, line);
+    this.reportViolation(violation);
+  }
 
   async #injectFaults(): Promise<void> {
     const {
