@@ -3,6 +3,7 @@ import { failoverMutants } from "./failover.ts";
 import { invariantMutants } from "./invariants.ts";
 import type { Mutants } from "./mutant.ts";
 import { electionMutants, reconfigurationMutants, syncMutants } from "./quorum.ts";
+import { recoveryMutants } from "./recovery.ts";
 import { regressionMutants } from "./regressions.ts";
 import { serviceMutants, staleReadMutants } from "./service.ts";
 import { sessionMutants } from "./sessions.ts";
@@ -20,6 +21,7 @@ export const mutants: Mutants = {
   ...failoverMutants,
   ...invariantMutants,
   ...reconfigurationMutants,
+  ...recoveryMutants,
   ...repairMutants,
   ...serviceMutants,
   ...sessionMutants,
