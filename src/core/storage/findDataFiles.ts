@@ -78,7 +78,8 @@ export async function findDataFiles(
   const shutdownFiles: string[] = [];
   for (const { name } of snapshotEntries) {
     if (/^snapshot\.[0-9a-f]+(\.gz|\.snappy)?\.tmp$/.test(name)) tempFiles.push(name);
-    if (name.startsWith(finalSnapshotPrefix) || name === shutdownRecordFileName) shutdownFiles.push(name);
+    if (name.startsWith(finalSnapshotPrefix) || name.startsWith(shutdownRecordFileName))
+      shutdownFiles.push(name);
     const parsedName = parseSnapshotName(name);
     // Ignore snapshot.ffffffffffffffff, which ZooKeeper writes for an empty tree but cannot read back
     // (spec/disk.md#empty-data).

@@ -1,5 +1,4 @@
 import type { StorageOptions } from "../../../../src/core/storage/diskStorage.ts";
-import { shutdownRecordFileName } from "../../../../src/core/storage/fileNames.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 import type { SeededRandom } from "../../random.ts";
 import { createDiskError, isInjectedDiskError, SimulatedDisk } from "../../simulatedDisk.ts";
@@ -83,10 +82,8 @@ export class MemberDriver {
   async start(disk: SimulatedDisk): Promise<void> {
     const { random, expected, graph } = this;
     const { snapshots } = this.options.dirs;
-    // The limit on repairs would end the exercise. A leftover shutdown record is reused without a sync, so
-    // its old content could return in a power loss.
-    for (const name of ["repairs", `${shutdownRecordFileName}.tmp`])
-      if (disk.getFile(snapshots, name) !== undefined) disk.eraseFile(`${snapshots}/${name}`);
+    // The limit on repairs would end the exercise.
+    if (disk.getFile(snapshots, "repairs") !== undefined) disk.eraseFile(`${snapshots}/repairs`);
     this.disk = disk;
     this.#member = null;
     this.#errors = [];
