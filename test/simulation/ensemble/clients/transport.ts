@@ -53,6 +53,8 @@ export class ClientTransport {
   readonly #time: VirtualTime;
   readonly #random: SeededRandom;
   #lastArrivalMs = 0;
+  /** Timers for the same moment can fire in any order, so each of them delivers the oldest input. */
+  readonly #inputsInFlight: (() => void)[] = [];
   /** Input that arrived while the server was not reading from the connection, in order. */
   readonly #bufferedInputs: (() => void)[] = [];
   #isReadScheduled = false;
@@ -109,12 +111,14 @@ export class ClientTransport {
 
   #scheduleInput(input: () => void): void {
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, this.#time.nowMs + 0.5 + this.#random.next());
-    this.#time.schedule(this.#lastArrivalMs - this.#time.nowMs, () => this.#deliver(input));
+    this.#inputsInFlight.push(input);
+    this.#time.schedule(this.#lastArrivalMs - this.#time.nowMs, () => this.#deliver());
   }
 
-  #deliver(input: () => void): void {
+  #deliver(): void {
     const waitMs = this.process.pausedUntilMs - this.#time.nowMs;
-    if (waitMs > 0) return void this.#time.schedule(waitMs, () => this.#deliver(input));
+    if (waitMs > 0) return void this.#time.schedule(waitMs, () => this.#deliver());
+    const [input] = this.#inputsInFlight.splice(0, 1);
     if (this.#server === null) return;
     if (this.#bufferedInputs.length > 0) return void this.#bufferedInputs.push(input);
     if (!this.connection.paused) return this.process.handleInput(input);

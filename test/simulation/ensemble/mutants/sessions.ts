@@ -13,13 +13,13 @@ const overlappingWrites: Mutant = { ...globalSessionRaces, faultKinds: ["overlap
 
 /** One-line bugs in the rules for sessions and in the validation of writes. */
 export const sessionMutants: Mutants = {
-  "a leader accepts the close of a session that has moved": {
+  "a leader rejects the close of a session that has moved": {
     ...globalSessionRaces,
     patches: [
       {
         file: "requests/pipeline/leaderWriteHandler.ts",
-        before: "ownerError === ErrorCode.SESSIONMOVED && isGeneratedCxid(cxid)",
-        after: "false",
+        before: "if (type === OpCode.closeSession) {",
+        after: "if (type === OpCode.closeSession && ownerError !== ErrorCode.SESSIONMOVED) {",
       },
     ],
   },

@@ -83,10 +83,8 @@ export class AdmissionOracle {
       if (canReject && localSessions !== null) this.#checkUpgrade(sessionId, isAccepted);
     } else if (type === OpCode.closeSession && wasLive) {
       const owner = this.#ownerById.get(sessionId);
-      if (owner === learner && !session.closing) this.#report("ignored the close", sessionId);
-      if (owner === undefined || owner === learner || !canReject) return;
-      this.#member.recordCase("closes of moved sessions");
-      if (session.closing) this.#report("accepted a close from the previous server", sessionId);
+      if (!session.closing) this.#report("ignored the close", sessionId);
+      if (owner !== undefined && owner !== learner) this.#member.recordCase("closes of moved sessions");
     }
   }
 

@@ -23,6 +23,8 @@ export class LeaseBounds {
   /** The last PING that reported touches to a master that had not announced LEASE. */
   #lastReportMs = -Infinity;
   #lastSyncMs = -Infinity;
+  /** The last confirmation of this member as a leader. */
+  #ledUntilMs = -Infinity;
   /** The unanswered LEASE requests of this role, oldest first. */
   #renewals: Renewal[] = [];
   /** When each learner last responded to this leader. */
@@ -35,6 +37,11 @@ export class LeaseBounds {
   }
 
   onServing({ role, clock }: ZooKeeperServer): void {
+    // The next leader restarts every timeout after the former leader's last confirmation.
+    if (this.#config !== null) {
+      this.#confirm(this.#findQuorumResponseMs(clock.monotonicMs));
+      this.#ledUntilMs = this.#confirmationMs;
+    }
     this.#renewals = [];
     this.#responseMsBySid.clear();
     this.#config = null;
@@ -91,7 +98,7 @@ export class LeaseBounds {
   }
 
   getTouchMs(sessionId: bigint): number {
-    return Math.max(this.#touchMsById.get(sessionId) ?? -Infinity, this.#lastReportMs);
+    return Math.max(this.#touchMsById.get(sessionId) ?? -Infinity, this.#lastReportMs, this.#ledUntilMs);
   }
 
   getConfirmationMs({ role, clock }: ZooKeeperServer): number {
