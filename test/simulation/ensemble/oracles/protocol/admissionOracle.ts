@@ -11,7 +11,7 @@ import type { Member } from "./member.ts";
 const minReliableEndedSessions = 10_000;
 
 /**
- * Models which server may write for each session, close it or upgrade it under one leader. `writeOracle.ts`
+ * Models which server may write for each session or upgrade it under one leader. `writeOracle.ts`
  * accepts any session error, so this oracle checks both the accepted and the rejected requests. See
  * docs/design/ensemble.md#sessions.
  */

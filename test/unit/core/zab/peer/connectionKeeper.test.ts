@@ -18,11 +18,17 @@ function setUp(canLeaderServe = true) {
   events.length = 0;
 
   /** Ends a role. Pass `clientCount` to suspend that many clients, or omit it to drop one connection. */
-  function endRole(kind: string, isDirty = false, clientCount: number | null = null): void {
+  function endRole(
+    kind: string,
+    isDirty = false,
+    clientCount: number | null = null,
+    isSuperseded = false,
+  ): void {
     const connections = Object.assign(clientCount === null ? [{ session: {} }] : [], { close: noop });
     const server = {
       role: { kind },
-      writePath: { isClosed: true },
+      writePath: { isClosed: !isSuperseded },
+      isSuperseded,
       connections,
       clients: { connections: { size: clientCount } },
       recorder: { holdAuditLog: () => events.push("suspend") },
@@ -51,6 +57,12 @@ describe("ConnectionKeeper", () => {
     endRole("leader");
     endRole("learner", true);
     expect(events).to.deep.equal(["drop: leader_role", "drop: history_replaced"]);
+  });
+
+  it("disconnects the clients of a leader that has designated a successor", () => {
+    const { events, endRole } = setUp();
+    endRole("leader", false, null, true);
+    expect(events).to.deep.equal(["drop: leader_role"]);
   });
 
   it("disconnects the clients if the leader announces no moves", () => {

@@ -36,6 +36,7 @@ function setUp() {
     config: { isParticipant: true, committed: config, lastSeen: config },
     history: {
       lastLoggedZxid: 0n,
+      applyDeferredTxns: () => undefined,
       data: { epochs: { accepted: 2, current: 1 }, lastZxid: 0n, corruption: null },
       canTruncate: true,
       receiveSnapshot: noop,

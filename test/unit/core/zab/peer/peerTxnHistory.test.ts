@@ -10,6 +10,7 @@ import { PeerData } from "../../../../../src/core/zab/peer/peerData.ts";
 import type { PeerIo } from "../../../../../src/core/zab/peer/peerIo.ts";
 import { PeerHistory } from "../../../../../src/core/zab/peer/peerTxnHistory.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
+import { ZabraError } from "../../../../../src/util/zabraError.ts";
 
 /** Returns a setData transaction on the root znode, encoded as a leader sends it. */
 function encodeSetRootTxn(zxid: bigint): Uint8Array {
@@ -28,7 +29,11 @@ describe("PeerHistory", () => {
   const config = QuorumConfig.fromText("server.1=a:1:2\nserver.2=b:1:2");
   const noopStore = { saveProposed: () => undefined, saveCommitted: () => undefined };
 
-  function createHistory(): { history: PeerHistory; data: PeerData; calls: string[] } {
+  function createHistory(diskOverrides: object = {}): {
+    history: PeerHistory;
+    data: PeerData;
+    calls: string[];
+  } {
     const tree = new DataTree({
       digestEnabled: false,
       extendedTypesEnabled: false,
@@ -40,7 +45,8 @@ describe("PeerHistory", () => {
     const calls: string[] = [];
     // A stub disk that only records its calls.
     const disk = new Proxy({} as PeerIo["disk"], {
-      get: (_, name) => (zxid: bigint) => void calls.push(`${String(name)} ${zxid}`),
+      get: (_, name) =>
+        Reflect.get(diskOverrides, name) ?? ((zxid: bigint) => void calls.push(`${String(name)} ${zxid}`)),
     });
     const io = { disk, master: { beginSnapshot: () => null } } as PeerIo;
     const clock = { monotonicMs: 0, wallMs: 0 };
@@ -60,6 +66,54 @@ describe("PeerHistory", () => {
       history[method](0n, () => expect.fail("the synchronization was interrupted"));
       expect(history.servedConfigVersion).to.equal(null);
     });
+
+  describe("with the applied transactions 1 and 2, and the deferred transactions 3 and 4", () => {
+    const createTxns = (...zxids: bigint[]) => zxids.map((zxid) => ({ zxid, data: encodeSetRootTxn(zxid) }));
+
+    function setUp(diskOverrides: object = {}) {
+      const fixture = createHistory(diskOverrides);
+      for (const txn of createTxns(1n, 2n)) fixture.data.apply(txn);
+      fixture.history.deferTxns(createTxns(3n, 4n));
+      return fixture;
+    }
+
+    for (const isTruncated of [true, false])
+      it(`applies ${isTruncated ? "the rest" : "nothing"} if a truncation of the log ${isTruncated ? "succeeds" : "fails"}`, () => {
+        const { history, data } = setUp({
+          truncateLog: (_: bigint, done: (result: boolean) => void) => done(isTruncated),
+        });
+        history.truncate(3n, () => undefined);
+        expect([data.loader.lastZxid, data.lastZxid, history.lastLoggedZxid]).to.deep.equal(
+          isTruncated ? [3n, 3n, 3n] : [2n, 2n, 4n],
+        );
+      });
+
+    it("loads the tree again to remove an applied transaction", () => {
+      const { history, calls } = setUp();
+      history.truncate(1n, () => undefined);
+      expect(calls).to.deep.equal(["truncate 1"]);
+    });
+
+    it("keeps the deferred transactions if that fails, unless the data turns out to be corrupt", () => {
+      for (const isCorrupt of [false, true]) {
+        const { history, data } = setUp({
+          truncate: (_: bigint, done: (result: boolean) => void) => {
+            if (isCorrupt) data.discard(new ZabraError("corrupt", "repair it"));
+            done(false);
+          },
+        });
+        history.truncate(1n, () => undefined);
+        expect(history.lastLoggedZxid).to.equal(isCorrupt ? -1n : 4n);
+      }
+    });
+  });
+
+  it("does not defer transactions that a restore has passed", () => {
+    const { history, data } = createHistory();
+    data.lastZxid = 9n;
+    history.deferTxns([{ zxid: 6n, data: encodeSetRootTxn(6n) }]);
+    expect(history.lastLoggedZxid).to.equal(9n);
+  });
 
   it("applies synchronized transactions once they are logged, even if the leader is lost meanwhile", () => {
     const { history, data, calls } = createHistory();

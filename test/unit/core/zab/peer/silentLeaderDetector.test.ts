@@ -21,7 +21,7 @@ function setUp({ isParticipant = true, leaderTimeoutMs = timeoutMs, announcedMs 
     master: { sid: 3n },
     fail: () => events.push("leave"),
   };
-  const role = { learner: learner as object | null };
+  const role = { learner: learner as object | null, leader: null as object | null };
   const config = { isParticipant, committed: createConfig("1,2,3") };
   const election = {
     state: PeerState.FOLLOWING as PeerState,
@@ -31,10 +31,11 @@ function setUp({ isParticipant = true, leaderTimeoutMs = timeoutMs, announcedMs 
   };
   const options = { sid: 1n, leaderTimeoutMs, syncLimit: 5, tickTimeMs: 2000 };
   const io = { disk: { probe: (done: () => void) => probes.push(done) } };
+  const backoffEvents: string[] = [];
   const backoff = {
     computeTimeoutMs: () => leaderTimeoutMs,
-    onLongSilence: () => undefined,
-    onLeaderLeft: () => undefined,
+    onLongSilence: () => backoffEvents.push("long silence"),
+    onLeaderLeft: () => backoffEvents.push("left"),
   };
   const detector = new SilentLeaderDetector(
     stub({ options, config, io, clock, role, voters: new VoterTable(), election, backoff }),
@@ -51,7 +52,20 @@ function setUp({ isParticipant = true, leaderTimeoutMs = timeoutMs, announcedMs 
         null,
       ),
     );
-  return { detector, clock, events, probes, learner, role, config, election, tick, receive };
+  return {
+    detector,
+    clock,
+    events,
+    backoffEvents,
+    backoff,
+    probes,
+    learner,
+    role,
+    config,
+    election,
+    tick,
+    receive,
+  };
 }
 
 describe("SilentLeaderDetector", () => {
@@ -119,6 +133,64 @@ describe("SilentLeaderDetector", () => {
       receive(2n, preVote);
       expect(events).to.deep.equal(shouldReply ? ["reply to 2"] : []);
     });
+
+  it("does not agree between the end of its role and its next election", () => {
+    const { events, role, receive } = setUp();
+    role.learner = null;
+    receive(2n);
+    expect(events).to.deep.equal([]);
+  });
+
+  it("ends the silence only for a reply of its own leader that leads the same epoch", () => {
+    const replies = [
+      [3n, PeerState.LEADING, 2n],
+      [3n, PeerState.LOOKING, 2n],
+      [3n, PeerState.LEADING, 3n],
+      [2n, PeerState.LEADING, 2n],
+    ] as const;
+    const dueTimesMs = replies.map(([sid, state, peerEpoch]) => {
+      const { detector, clock, receive } = setUp();
+      clock.monotonicMs = 500;
+      receive(sid, { version: preVoteReply, state, peerEpoch });
+      return detector.nextDueMs;
+    });
+    expect(dueTimesMs).to.deep.equal([1100, 600, 600, 600]);
+  });
+
+  it("reports a silence of the whole timeout once, and the leader that it leaves only as a voter", () => {
+    for (const isParticipant of [true, false]) {
+      const { backoffEvents, tick, receive } = setUp({ isParticipant });
+      for (let i = 0; i < 4; i++) tick();
+      receive(2n, { version: preVoteReply, peerEpoch: 3n });
+      expect(backoffEvents).to.deep.equal(isParticipant ? ["long silence", "left"] : ["long silence"]);
+    }
+  });
+
+  it("does not extend the sessions by the part of syncLimit that a backoff has already waited", () => {
+    const { detector, clock, backoff, probes, role, election, tick, receive } = setUp();
+    backoff.computeTimeoutMs = () => 9000;
+    while (clock.monotonicMs < 9000) tick();
+    receive(2n, { version: preVoteReply, peerEpoch: 3n });
+    role.learner = null;
+    probes[0]();
+    election.state = PeerState.LOOKING;
+    receive(2n);
+    const timeoutsMs: number[] = [];
+    const sessions = { get: () => ({}), extend: (_: object, ms: number) => timeoutsMs.push(ms) };
+    detector.extendSessions(stub({ sessions, timeouts: new Map([[1n, 4000]]), clock }));
+    expect(timeoutsMs).to.deep.equal([5000]);
+  });
+
+  it("makes a leader check its quorum only while the pre-votes of a quorum are recent", () => {
+    const { detector, clock, events, role, receive } = setUp();
+    Object.assign(role, { learner: null, leader: { checkQuorum: () => events.push("check") } });
+    for (const sid of [2n, 3n]) receive(sid);
+    for (const nowMs of [0, timeoutMs]) {
+      clock.monotonicMs = nowMs;
+      detector.stepDownIfReplaced();
+    }
+    expect(events).to.deep.equal(["check"]);
+  });
 
   describe("on a new leader", () => {
     /** Server 1 has received a pre-vote in `state`, and now leads. Session 1 has resumed, and 3 has ended. */

@@ -1,0 +1,36 @@
+import { expect } from "chai";
+import { LeaderTimeoutBackoff } from "../../../../../src/core/zab/peer/leaderTimeoutBackoff.ts";
+import { noop, stub } from "./fixtures.ts";
+
+const minuteMs = 60_000;
+
+/** Creates the backoff of a voter that has left server 3, which has been silent for 3 s. */
+function setUp() {
+  const clock = { monotonicMs: 3000, wallMs: 0 };
+  const options = { leaderTimeoutMs: 1800, syncLimit: 5, tickTimeMs: 2000 };
+  const data = { tree: { getEphemeralOwners: () => [] }, timeouts: new Map() };
+  const backoff = new LeaderTimeoutBackoff(stub(options), stub(data), clock, noop);
+  backoff.onLeaderLeft(3n, 0);
+  return { backoff, clock };
+}
+
+describe("LeaderTimeoutBackoff", () => {
+  it("reports a false alarm once the leader responds, even if another server has stopped", () => {
+    const { backoff } = setUp();
+    backoff.onConnectionLost(2n);
+    expect(backoff.falseAlarm).to.equal(null);
+    backoff.onNotification(3n);
+    expect(backoff.falseAlarm).to.deep.equal({ leaderSid: 3n, silentMs: 3000, timeoutMs: 10_000 });
+  });
+
+  it("ends 30 minutes after the last long silence", () => {
+    const { backoff, clock } = setUp();
+    backoff.onNotification(3n);
+    clock.monotonicMs += 20 * minuteMs;
+    backoff.onLongSilence();
+    clock.monotonicMs += 29 * minuteMs;
+    expect(backoff.computeTimeoutMs()).to.equal(10_000);
+    clock.monotonicMs += minuteMs;
+    expect(backoff.computeTimeoutMs()).to.equal(1800);
+  });
+});
