@@ -110,7 +110,10 @@ export class SessionValidator {
     this.advance();
   }
 
-  /** Makes a resumed session expire after its new timeout, unless an earlier connection can have a longer lease. */
+  /**
+   * Makes a resumed session expire after its new timeout, unless an earlier connection can have a longer
+   * lease.
+   */
   #shortenExpiry(session: Session<ClientConnection>, hasPendingWrite: boolean): void {
     const { sessions, tree, timeouts, role, clock } = this.#server;
     const canHaveLease =

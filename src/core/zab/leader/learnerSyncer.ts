@@ -102,7 +102,9 @@ export interface SyncSource {
   isPendingVoter?(sid: bigint): boolean;
   /** Whether the learner keeps connections, in which case it is only a few seconds behind. */
   hasSuspendedClients?(learner: LearnerHandler): boolean;
-  /** Returns an earlier zxid than the learner's last one if the learner is known to diverge right after it. */
+  /**
+   * Returns an earlier zxid than the learner's last one if the learner is known to diverge right after it.
+   */
   getRetainedZxid?(learner: LearnerHandler): bigint;
   /** Called when the sync begins. The learner discards any transactions after `committedZxid`. */
   onSyncStart?(learner: LearnerHandler, committedZxid: bigint): void;

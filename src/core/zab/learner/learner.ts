@@ -253,8 +253,8 @@ export class LearnerBroadcast {
 const emptyBytes = new Uint8Array(0);
 
 /**
- * Detects proposals that are slow to commit, or to be logged. It samples the oldest proposal only on each PING, so it adds no
- * per-write overhead.
+ * Detects proposals that are slow to commit, or to be logged. It samples the oldest proposal only on each
+ * PING, so it adds no per-write overhead.
  */
 export class CommitDelayTracker {
   #zxid: bigint | null = null;
@@ -455,8 +455,8 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   }
 
   /**
-   * When this server last took part in the ensemble: it sent a packet that the leader is known to have received,
-   * and its disk kept up. Only valid if `keepsConnections` is true.
+   * When this server last took part in the ensemble: it sent a packet that the leader is known to have
+   * received, and its disk kept up. Only valid if `keepsConnections` is true.
    */
   get leaderContactMs(): number {
     const nowMs = this.#nowMs();

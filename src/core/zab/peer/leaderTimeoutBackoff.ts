@@ -7,8 +7,8 @@ import type { PeerData } from "./peerData.ts";
 const backoffMs = 30 * 60_000;
 
 /**
- * The longest timeout, as a fraction of the shortest session that owns an ephemeral znode. Leases suspend such
- * a session while the leader is frozen, and its client needs the rest of the time to reconnect.
+ * The longest timeout, as a fraction of the shortest session that owns an ephemeral znode. Leases suspend
+ * such a session while the leader is frozen, and its client needs the rest of the time to reconnect.
  */
 const maxSessionTimeoutRatio = 1 / 2;
 
@@ -19,8 +19,8 @@ interface Suspect {
 }
 
 /**
- * Raises a voter's leader timeout after a false alarm: it has left a silent leader that was still running, and
- * for which ZooKeeper would have waited. See docs/design/ensemble.md#false-alarms.
+ * Raises a voter's leader timeout after a false alarm: it has left a silent leader that was still running,
+ * and for which ZooKeeper would have waited. See docs/design/ensemble.md#false-alarms.
  */
 export class LeaderTimeoutBackoff {
   readonly #options: PeerOptions;
@@ -43,7 +43,10 @@ export class LeaderTimeoutBackoff {
     return this.#isActive ? { ...this.#cause, timeoutMs: this.computeTimeoutMs() } : null;
   }
 
-  /** Returns this server's timeout. While it is raised, this takes a lookup for each owner of ephemeral znodes. */
+  /**
+   * Returns this server's timeout. While it is raised, this takes a lookup for each owner of ephemeral
+   * znodes.
+   */
   computeTimeoutMs(): number {
     const { leaderTimeoutMs } = this.#options;
     if (!this.#isActive) return leaderTimeoutMs;

@@ -41,8 +41,8 @@ interface SilentLeaderDetectorDeps {
 export class SilentLeaderDetector {
   readonly #deps: SilentLeaderDetectorDeps;
   /**
-   * The latest period in which the leader sent nothing for half of the timeout. From then on, it is counted in
-   * steps of a quarter of the timeout. A backoff makes the first `delaySteps` pass without a pre-vote.
+   * The latest period in which the leader sent nothing for half of the timeout. From then on, it is counted
+   * in steps of a quarter of the timeout. A backoff makes the first `delaySteps` pass without a pre-vote.
    */
   #silence = { startMs: -Infinity, nextStepMs: Infinity, steps: 0, delaySteps: 0 };
   /** When a leader last answered a pre-vote about itself. */

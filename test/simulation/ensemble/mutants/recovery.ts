@@ -68,8 +68,8 @@ export const recoveryMutants: Mutants = {
   ),
   "general: a snapshot from the leader leaves later transactions": patch(
     "zab/peer/peerDisk.ts",
-    "await this.#storage.truncateAfter(zxid);",
-    "",
+    "committed.\n      await this.#storage.truncateAfter(zxid);",
+    "committed.",
   ),
   "general: a proposed configuration is not stored": patch(
     "zab/peer/configStore.ts",
