@@ -193,8 +193,10 @@ export class SessionOracle {
     if (password !== undefined) return "as new, although its ID was issued before";
     if (BigInt.asUintN(8, sessionId >> 56n) !== member.sid) return "with the ID of another server";
     const newPassword = formatPassword(response.passwd);
-    if (this.#passwords.has(newPassword)) return "with the password of another session";
-    this.#passwords.add(newPassword);
+    // As in ZooKeeper, a password does not depend on the server's part of the session ID.
+    const key = `${member.sid} ${newPassword}`;
+    if (this.#passwords.has(key)) return "with the password of another session";
+    this.#passwords.add(key);
     this.#passwordById.set(sessionId, newPassword);
     this.#timeoutMsById.set(sessionId, timeOut);
     this.#maxTimeoutMsById.set(sessionId, timeOut);
