@@ -248,6 +248,12 @@ export class LearnerHandler {
     this.#unackedZxid = zxid;
   }
 
+  /** Excludes the time since `startMs` from the ACK timeout, because the leader was busy. */
+  excludeBusyTime(startMs: number, nowMs: number): void {
+    if (this.#unackedSinceMs !== null)
+      this.#unackedSinceMs = Math.min(nowMs, this.#unackedSinceMs + nowMs - startMs);
+  }
+
   /** Records that the learner has persisted everything up to `zxid`. */
   recordAck(zxid: bigint, nowMs: number): void {
     if (this.#unackedSinceMs === null || zxid < this.#unackedZxid) return;
