@@ -12,6 +12,9 @@ const backoffMs = 30 * 60_000;
  */
 const maxSessionTimeoutRatio = 1 / 2;
 
+/** After a repeated false alarm, the timeout is at least this multiple of the silence. */
+const repeatedSilenceFactor = 1.5;
+
 /** A leader that this server has left early. */
 interface Suspect {
   readonly sid: bigint;
@@ -29,6 +32,7 @@ export class LeaderTimeoutBackoff {
   readonly #warn: (message: string) => void;
   #suspect: Suspect | null = null;
   #cause = { leaderSid: 0n, silentMs: 0 };
+  #minTimeoutMs = 0;
   #endMs = -Infinity;
 
   constructor(options: PeerOptions, data: PeerData, clock: Clock, warn: (message: string) => void) {
@@ -54,7 +58,9 @@ export class LeaderTimeoutBackoff {
     let timeoutMs = this.#syncLimitMs;
     for (const sessionId of tree.getEphemeralOwners())
       timeoutMs = Math.min(timeoutMs, maxSessionTimeoutRatio * (timeouts.get(sessionId) ?? Infinity));
-    return Math.max(leaderTimeoutMs, Math.floor(timeoutMs));
+    // The detector counts in quarters of the configured timeout.
+    const steps = Math.floor((4 * Math.max(timeoutMs, this.#minTimeoutMs)) / leaderTimeoutMs);
+    return (leaderTimeoutMs * Math.max(4, steps)) / 4;
   }
 
   onLeaderLeft(sid: bigint, silentSinceMs: number): void {
@@ -73,6 +79,10 @@ export class LeaderTimeoutBackoff {
     this.#suspect = null;
     if (silentMs >= this.#syncLimitMs) return;
     this.#cause = { leaderSid: sid, silentMs };
+    // Endless elections would keep dead sessions alive, which is worse than the risk to short sessions.
+    this.#minTimeoutMs = this.#isActive
+      ? Math.min(this.#syncLimitMs, Math.max(this.#minTimeoutMs, repeatedSilenceFactor * silentMs))
+      : 0;
     this.#endMs = nowMs + backoffMs;
     this.#warn(
       `false alarm: ${formatFalseAlarm({ ...this.#cause, timeoutMs: this.computeTimeoutMs() })}. Check that ` +

@@ -20,7 +20,7 @@ describe("LeaderTimeoutBackoff", () => {
     backoff.onConnectionLost(2n);
     expect(backoff.falseAlarm).to.equal(null);
     backoff.onNotification(3n);
-    expect(backoff.falseAlarm).to.deep.equal({ leaderSid: 3n, silentMs: 3000, timeoutMs: 10_000 });
+    expect(backoff.falseAlarm).to.deep.equal({ leaderSid: 3n, silentMs: 3000, timeoutMs: 9900 });
   });
 
   it("ends 30 minutes after the last long silence", () => {
@@ -29,7 +29,7 @@ describe("LeaderTimeoutBackoff", () => {
     clock.monotonicMs += 20 * minuteMs;
     backoff.onLongSilence();
     clock.monotonicMs += 29 * minuteMs;
-    expect(backoff.computeTimeoutMs()).to.equal(10_000);
+    expect(backoff.computeTimeoutMs()).to.equal(9900);
     clock.monotonicMs += minuteMs;
     expect(backoff.computeTimeoutMs()).to.equal(1800);
   });
