@@ -1,6 +1,7 @@
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { ServerMetrics } from "../../../../src/core/metrics/serverMetrics.ts";
+import type { ClientConnection } from "../../../../src/core/requests/clients/clientConnection.ts";
 import type { AuditLog } from "../../../../src/core/requests/serverOptions.ts";
 import { readTxn } from "../../../../src/core/requests/writes/txnOp.ts";
 import type { PeerData } from "../../../../src/core/zab/peer/peerData.ts";
@@ -11,6 +12,8 @@ import type { PeerData } from "../../../../src/core/zab/peer/peerData.ts";
  */
 export class SuspensionChecks {
   readonly #reportViolation: (message: string) => void;
+  /** The output that each suspended connection had when its role ended. */
+  readonly #bytesByConnection = new Map<ClientConnection, number>();
   #keptCount = 0;
   #unnoticedMismatchCount = 0;
 
@@ -45,8 +48,20 @@ export class SuspensionChecks {
     };
   }
 
+  onRoleEnd({ suspendedClients }: PeerData): void {
+    for (const connection of suspendedClients?.clients.connections ?? [])
+      this.#bytesByConnection.set(connection, connection.out.length);
+  }
+
+  /** Output from the suspension is only rarely uncommitted, so clients would hardly ever see a wrong reply. */
+  onClose(connection: ClientConnection): void {
+    if (connection.out.length > (this.#bytesByConnection.get(connection) ?? Infinity))
+      this.#reportViolation("sent output from a suspension to a connection that it did not keep");
+  }
+
   /** Called when a role starts. It takes over the connections that are still suspended. */
   onServing({ suspendedClients }: PeerData): void {
+    this.#bytesByConnection.clear();
     this.#keptCount += suspendedClients?.clients.connections.size ?? 0;
   }
 
