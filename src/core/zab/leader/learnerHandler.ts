@@ -248,8 +248,9 @@ export class LearnerHandler {
     this.#unackedZxid = zxid;
   }
 
-  /** Excludes the time since `startMs` from the ACK timeout, because the leader was busy. */
+  /** Excludes the time since `startMs` from the timeouts, because the leader was busy. */
   excludeBusyTime(startMs: number, nowMs: number): void {
+    this.deadlineMs += nowMs - Math.max(startMs, this.lastReceivedMs);
     if (this.#unackedSinceMs !== null)
       this.#unackedSinceMs = Math.min(nowMs, this.#unackedSinceMs + nowMs - startMs);
   }
