@@ -186,6 +186,8 @@ export class LearnerHandler {
   #phaseSinceMs = 0;
   #lastSentZxid = -1n;
   #unackedSinceMs: number | null = null;
+  /** The start of the last silence for which the timeouts were extended. */
+  #extendedSilenceMs = -Infinity;
   #unackedZxid = -1n;
 
   constructor(remoteAddress: string, deadlineMs: number) {
@@ -248,8 +250,13 @@ export class LearnerHandler {
     this.#unackedZxid = zxid;
   }
 
-  /** Excludes the time since `startMs` from the timeouts, because the leader was busy. */
+  /**
+   * Excludes the time since `startMs` from the timeouts, because the leader was busy. This applies once per
+   * silence, or a leader that is cut off could stay in its role for as long as its own clients keep it busy.
+   */
   excludeBusyTime(startMs: number, nowMs: number): void {
+    if (this.#extendedSilenceMs === this.lastReceivedMs) return;
+    this.#extendedSilenceMs = this.lastReceivedMs;
     this.deadlineMs += nowMs - Math.max(startMs, this.lastReceivedMs);
     if (this.#unackedSinceMs !== null)
       this.#unackedSinceMs = Math.min(nowMs, this.#unackedSinceMs + nowMs - startMs);
