@@ -79,7 +79,7 @@ const adviceByCode: Readonly<Record<HealthCondition["code"], Advice>> = {
   leader_timeout_raised: {
     kind: "member",
     weight: "note",
-    loss: "none, but a frozen leader may be replaced later, and clients are then disconnected",
+    loss: "none, but a frozen leader may be replaced later, which disconnects clients and can cost short sessions",
     next: "check that server for pauses and CPU throttling, and check the network",
   },
   certificate_expiring: {

@@ -3,7 +3,7 @@ import { formatFalseAlarm, type FalseAlarm } from "../../metrics/healthChecks.ts
 import type { PeerOptions } from "./options.ts";
 import type { PeerData } from "./peerData.ts";
 
-/** How long the timeout stays raised after the last long silence. It allows two false alarms an hour. */
+/** How long the timeout stays raised after the last long silence. */
 const backoffMs = 30 * 60_000;
 
 /**
@@ -12,7 +12,7 @@ const backoffMs = 30 * 60_000;
  */
 const maxSessionTimeoutRatio = 1 / 2;
 
-/** After a repeated false alarm, the timeout is at least this multiple of the silence. */
+/** After a repeated false alarm, the timeout is raised to about this multiple of the silence. */
 const repeatedSilenceFactor = 1.5;
 
 /** A leader that this server has left early. */
