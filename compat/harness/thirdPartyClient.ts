@@ -55,6 +55,11 @@ export class ThirdPartyClient {
     }
   }
 
+  /** Closes the session, so that the client does not keep reconnecting to servers that have stopped. */
+  async close(): Promise<void> {
+    await this.#session?.client.close();
+  }
+
   async #connect(): Promise<OpenSession> {
     const hosts = this.#members.map(({ port }) => `127.0.0.1:${port}`).join();
     const client = await connectClient(hosts, { sessionTimeout: this.#timeoutMs, spinDelay: 200 });
