@@ -29,8 +29,9 @@ public class Writers {
   }
 
   private static void execute(String[] fields) {
+    String mode = fields.length > 4 ? fields[4] : "";
     try {
-      if (fields[0].equals("open")) write(fields[1], Integer.parseInt(fields[2]), fields[3]);
+      if (fields[0].equals("open")) write(fields[1], Integer.parseInt(fields[2]), fields[3], mode);
       else if (fields[0].equals("watch")) watch(fields[1], fields[2]);
       else clients.remove(fields[1]);
     } catch (Exception error) {
@@ -43,7 +44,7 @@ public class Writers {
     System.out.println(path + " " + event);
   }
 
-  private static void write(String path, int timeoutMs, String servers) throws Exception {
+  private static void write(String path, int timeoutMs, String servers, String mode) throws Exception {
     // The client does not retry, so every failed request is visible.
     CuratorFramework client = CuratorClients.connect(timeoutMs, servers);
     client.blockUntilConnected();
@@ -55,9 +56,10 @@ public class Writers {
             });
     acquireLatch(client, path);
     clients.put(path, client);
+    if (mode.equals("busy")) new Thread(() -> readContinuously(client, path)).start();
     for (int first = 0; clients.containsKey(path); first += batchSize) {
       client.blockUntilConnected();
-      writeBatch(client, path, first);
+      if (!mode.equals("idle")) writeBatch(client, path, first);
       Thread.sleep(pauseMs);
     }
     client.close();
@@ -96,6 +98,18 @@ public class Writers {
           .forPath(path + "/writes/" + number + "-", new byte[0]);
     }
     pending.await();
+  }
+
+  private static void readContinuously(CuratorFramework client, String path) {
+    while (clients.containsKey(path)) {
+      try {
+        Thread.sleep(pauseMs);
+        client.getData().forPath(path);
+        emit(path, "read");
+      } catch (Exception error) {
+        if (clients.containsKey(path)) emit(path, "readFailed " + error.getClass().getSimpleName());
+      }
+    }
   }
 
   private static void watch(String path, String child) throws Exception {

@@ -75,7 +75,7 @@ export class FailoverDriver {
     await this.close(
       this.#writers.filter((writer) => writer.isDisturbed || this.#memberByWriter.get(writer) === leader),
     );
-    await this.#withSession(async (session) => {
+    await withSession(this.#ensemble, async (session) => {
       for (const member of this.#ensemble.getMembersExcept(leader))
         for (const library of this.#pool.libraries) {
           const { length } = this.#writers.filter(
@@ -120,7 +120,7 @@ export class FailoverDriver {
   async close(writers = this.#writers): Promise<void> {
     for (const writer of writers) if (!writer.isClosed) this.#pool.send(writer, "close");
     await waitForWriters("close", () => writers.filter(({ isClosed }) => !isClosed));
-    await this.#withSession(async (session) => {
+    await withSession(this.#ensemble, async (session) => {
       for (const writer of writers) {
         const names = await listChildren(session, `${writer.path}/writes`);
         this.violations.push(...writer.findViolations(names));
@@ -159,7 +159,7 @@ export class FailoverDriver {
   async #triggerWatches(): Promise<void> {
     for (const { path, firedWatches } of this.#writers)
       if (firedWatches.length > 0) this.violations.push(`${path}: a watch fired without a change`);
-    await this.#withSession(async (session) => {
+    await withSession(this.#ensemble, async (session) => {
       for (const { path } of this.#writers) {
         await session.setData(`${path}/watched`, "changed");
         await session.create(`${path}/watched/${this.#failoverCount}`);
@@ -197,19 +197,26 @@ export class FailoverDriver {
     await this.#ensemble.waitUntilServing();
     return leader;
   }
+}
 
-  async #withSession(use: (session: RawClient) => Promise<void>): Promise<void> {
-    const session = await RawClient.openSession((await this.#ensemble.getLeader()).port, 30_000);
-    try {
-      await use(session);
-      await session.closeSession();
-    } finally {
-      session.close();
-    }
+/** Runs `use` with a temporary session on the leader. */
+export async function withSession(
+  ensemble: Ensemble,
+  use: (session: RawClient) => Promise<void>,
+): Promise<void> {
+  const session = await RawClient.openSession((await ensemble.getLeader()).port, 30_000);
+  try {
+    await use(session);
+    await session.closeSession();
+  } finally {
+    session.close();
   }
 }
 
-async function waitForWriters(action: string, listWaiting: () => readonly WriterHistory[]): Promise<void> {
+export async function waitForWriters(
+  action: string,
+  listWaiting: () => readonly WriterHistory[],
+): Promise<void> {
   const describe = (): string =>
     `these clients ${action}: ${listWaiting()
       .map(({ path }) => path)
@@ -217,7 +224,7 @@ async function waitForWriters(action: string, listWaiting: () => readonly Writer
   await waitFor(describe, () => listWaiting().length === 0, pollOptions);
 }
 
-async function listChildren(session: RawClient, path: string): Promise<string[]> {
+export async function listChildren(session: RawClient, path: string): Promise<string[]> {
   const { body } = await session.execute(requests.getChildren(path));
   let offset = 4;
   return Array.from({ length: body.readInt32BE(0) }, () => {

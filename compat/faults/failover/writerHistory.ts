@@ -4,10 +4,11 @@ import { posix } from "node:path";
 export class WriterHistory {
   readonly library: string;
   readonly path: string;
-  /** The error of each failed write. */
+  /** The error of each failed request. */
   readonly errors: string[] = [];
   /** The kinds of the watches that have fired since the writer last set its watches. */
   firedWatches: string[] = [];
+  readCount = 0;
   isWatching = false;
   isClosed = false;
   hasDisconnected = false;
@@ -40,6 +41,12 @@ export class WriterHistory {
       case "failed":
         this.#resultByNumber.set(Number(args[0]), null);
         this.errors.push(args.slice(1).join(" "));
+        break;
+      case "read":
+        this.readCount++;
+        break;
+      case "readFailed":
+        this.errors.push(args[0]);
         break;
       case "watching":
         this.isWatching = true;

@@ -9,6 +9,10 @@
  *                                     of <path>/watched/<child>. Prints `watching`.
  *   close <path>                      Finishes the batch and closes the session. Prints `closed`.
  *
+ * For Curator and kazoo, `open` takes a mode as an optional last argument. A `busy` client also keeps
+ * reading, and prints `read` or `readFailed <error>`. An `idle` client only sends pings. In both modes, kazoo
+ * holds the lock <path>/lock. Curator always holds the LeaderLatch <path>/latch.
+ *
  * Each line of output starts with the writer's path. The other events are `ok <number> <created path>`,
  * `failed <number> <error>`, `fired <kind of watch>`, `disconnected`, and `revoked` for a lost LeaderLatch.
  */

@@ -20,7 +20,7 @@ def emit(path: str, event: str) -> None:
     os.write(1, f"{path} {event}\n".encode())
 
 
-def write(path: str, timeout_ms: str, servers: str) -> None:
+def write(path: str, timeout_ms: str, servers: str, mode: str = "") -> None:
     # By default, the delay between attempts keeps doubling, and would exceed the outage that is being measured.
     retry = {"max_tries": -1, "max_delay": 1}
     client = KazooClient(servers, timeout=int(timeout_ms) / 1000, randomize_hosts=False, connection_retry=retry)
@@ -32,10 +32,14 @@ def write(path: str, timeout_ms: str, servers: str) -> None:
 
     client.add_listener(on_state)
     clients[path] = client
+    if mode:
+        client.Lock(f"{path}/lock").acquire()
+    if mode == "busy":
+        threading.Thread(target=read_continuously, args=(client, path), daemon=True).start()
     for first in itertools.count(0, batch_size):
         if path not in clients:
             break
-        numbers = range(first, first + batch_size)
+        numbers = [] if mode == "idle" else range(first, first + batch_size)
         results = [client.create_async(f"{path}/writes/{number}-", sequence=True) for number in numbers]
         for number, result in zip(numbers, results):
             try:
@@ -46,6 +50,17 @@ def write(path: str, timeout_ms: str, servers: str) -> None:
     client.stop()
     client.close()
     emit(path, "closed")
+
+
+def read_continuously(client: KazooClient, path: str) -> None:
+    while path in clients:
+        try:
+            time.sleep(pause_ms / 1000)
+            client.get(path)
+            emit(path, "read")
+        except KazooException as error:
+            if path in clients:
+                emit(path, f"readFailed {type(error).__name__}")
 
 
 def watch(path: str, child: str) -> None:
