@@ -241,6 +241,7 @@ heavy/du                     |  60 | code | thread-cpu-time | npx tsx compat/too
 availability/comparison      | 180 | code | ${matrix} nft? jdk17 mvn venv | npm run compat:availability
 availability/silent-leader   | 180 | code | ${matrix} nft? jdk17 mvn venv | npm run compat:silent-leader -- ${long}
 failover/clients             | 120 | code | ${hosts} jdk17 mvn venv go | npm run compat:failover -- --failovers ${scale(100)}
+failover/maintenance         |  20 | docs | jdk17 mvn venv | npx tsx compat/faults/maintenance/check.ts
 heavy/large-tree             | 180 | code | large-machine | npx tsx compat/faults/data-directories/largeTree.ts
 heavy/rolling-restart        |  90 | code | | ${ensemble}/rollingRestart.ts
 heavy/table-size-limit       |  60 | code | | npx tsx --max-old-space-size=4096 bench/tableSizeLimit.ts
