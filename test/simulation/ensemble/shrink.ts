@@ -1,3 +1,4 @@
+import { seriesViolationPrefix } from "./failoverSeries.ts";
 import { EnsembleSimulation, type SimulationOptions, type SimulationResult } from "./simulation.ts";
 import { storageViolationPrefix } from "./storage/storageExercise.ts";
 
@@ -16,12 +17,17 @@ export interface MinimizedRun {
  */
 export async function shrink(options: SimulationOptions, result: SimulationResult): Promise<MinimizedRun> {
   let smallestRun: MinimizedRun = { options, result };
-  // The storage exercise does not depend on the faults or the clients, and they do not depend on it.
-  if (result.violations.at(0)?.startsWith(storageViolationPrefix) === true) return smallestRun;
+  // The storage exercise and the failover series are independent of the faults that follow them.
+  const prefixes = [storageViolationPrefix, seriesViolationPrefix];
+  if (prefixes.some((prefix) => result.violations.at(0)?.startsWith(prefix))) return smallestRun;
   let attempts = 0;
   const tryCandidate = async (candidate: SimulationOptions): Promise<boolean> => {
     if (++attempts > maxAttempts) return false;
-    const candidateResult = await new EnsembleSimulation({ ...candidate, hasStorageExercise: false }).run();
+    const candidateResult = await new EnsembleSimulation({
+      ...candidate,
+      hasStorageExercise: false,
+      hasFailoverSeries: false,
+    }).run();
     // Reject a candidate that fails differently or injects more faults. Either can happen, because changing
     // the duration or the client count changes the random sequence.
     if (

@@ -8,6 +8,7 @@ import { SimulatedClient } from "./clients/simulatedClient.ts";
 import { ClientTransport } from "./clients/transport.ts";
 import { Cluster, createInitialConfig } from "./cluster.ts";
 import { applyConstants, maxZxidCounterKey, syncQueueKey } from "./constants.ts";
+import { planFailoverSeries, seriesViolationPrefix } from "./failoverSeries.ts";
 import { DataFaultInjector } from "./faults/dataFaults.ts";
 import { FaultInjector } from "./faults/faultInjector.ts";
 import { ReconfigInjector } from "./faults/membershipChanges.ts";
@@ -69,6 +70,10 @@ export interface SimulationOptions {
   readonly skippedFaults?: ReadonlySet<number>;
   /** Whether to run the storage exercise first. By default, it runs unless `faultKinds` selects faults. */
   readonly hasStorageExercise?: boolean;
+  /** Whether a failover series may run first. By default, it may unless `faultKinds` selects faults. */
+  readonly hasFailoverSeries?: boolean;
+  /** Injects `faultKinds` in order, each after the recovery from the previous one, and skips the later phases. */
+  readonly isSeries?: boolean;
   /** Whether `digest` also covers every vote, packet, disk operation and reply, with its time. */
   readonly shouldHashOutput?: boolean;
 }
@@ -236,6 +241,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   async run(): Promise<SimulationResult> {
     const startMs = this.time.nowMs;
+    await this.#runFailoverSeries();
     applyConstants(this.settings.constants);
     if ((this.#options.faultKinds ?? []).length === 0) runTrials(this.#options.seed, this);
     await this.#exerciseStorage();
@@ -245,10 +251,13 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     for (const session of this.#sessions) session.connect(this.#random.nextInt(100));
     if (this.settings.hasStaticGrowth)
       await growByRollingRestart(this.#cluster, (...args) => this.#runUntil(...args));
-    await this.#injectFaults();
-    await this.#checkLiveness();
-    await this.#recover();
-    await this.#runFinalPhase();
+    if (this.#options.isSeries === true) await this.#injectSeries();
+    else {
+      await this.#injectFaults();
+      await this.#checkLiveness();
+      await this.#recover();
+      await this.#runFinalPhase();
+    }
     applyConstants(new Map());
     const sum = (getCount: (session: ClientSession) => number): number =>
       this.#sessions.reduce((total, session) => total + getCount(session), 0);
@@ -270,6 +279,45 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   }
 
   // ---- phases ----
+
+  async #runFailoverSeries(): Promise<void> {
+    const { faultKinds = [], hasFailoverSeries = faultKinds.length === 0 } = this.#options;
+    const options = hasFailoverSeries ? planFailoverSeries(this.#options, this.sids.length) : null;
+    if (options === null) return;
+    const { violations, caseCounts, trace, digest } = await new EnsembleSimulation(options).run();
+    this.#hash.update(digest);
+    for (const [name, count] of caseCounts) this.#caseCounts.set(`${name} in a failover series`, count);
+    if (violations.length === 0) return;
+    this.#traceLines.push(...trace);
+    this.reportViolation(`${seriesViolationPrefix}${violations[0]}`);
+  }
+
+  async #injectSeries(): Promise<void> {
+    // The faults send requests of their own.
+    for (const client of this.#clients) client.isThrottled = true;
+    await this.#waitUntilServed();
+    for (const faultName of this.#options.faultKinds ?? []) {
+      if (this.#isFinished) return;
+      this.trace(0n, `fault: ${faultName}`);
+      this.#faultInjector.inject(faultName);
+      await this.#waitUntilServed();
+    }
+    this.#checkStatus();
+  }
+
+  /** Waits until all servers are serving, and each client has been connected with no unanswered request. */
+  async #waitUntilServed(): Promise<void> {
+    const sessions = new Set(this.#clients.map(({ session }) => session));
+    const isServed = (): boolean => {
+      if (!this.#hasConverged()) return false;
+      for (const session of sessions)
+        if (session.state === "connected" && session.pendingCount === 0) sessions.delete(session);
+      return sessions.size === 0;
+    };
+    await this.#runUntil(isServed, this.#recoveryTimeoutMs);
+    const names = Array.from(sessions, ({ name }) => name).join(", ");
+    if (!isServed()) this.reportDataLoss(`clients [${names}] were not served after the fault`);
+  }
 
   async #exerciseStorage(): Promise<void> {
     const { seed, faultKinds = [], hasStorageExercise = faultKinds.length === 0 } = this.#options;

@@ -24,6 +24,7 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "reconfigurations acknowledged": 0.04,
   "ensembles grown by a rolling restart": 0.03,
   "requests resubmitted after an election": 0.05,
+  "requests resubmitted after an election in a failover series": 0.2,
   "guarded votes in trials": 0.9,
   "candidacies despite a digest mismatch in trials": 0.8,
   "uncommitted reconfigurations ruled out in trials": 0.8,

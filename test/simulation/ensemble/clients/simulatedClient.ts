@@ -123,12 +123,16 @@ export class SimulatedClient implements RequestSender, SessionListener {
       const { history, settings } = this.#deps;
       const count = 3 + random.nextInt(6);
       for (const request of generateConflictingWrites(random, history.tree, count, settings.server.prep)) {
-        // New credentials must not apply to the writes that are in flight.
-        if (random.chance(0.05)) this.session.authenticate(`user${random.nextInt(2)}:secret`);
+        if (random.chance(0.05)) this.addCredentials();
         this.send(request, () => undefined);
       }
       if (random.chance(closeRate)) this.#closeSession();
     });
+  }
+
+  /** Adds credentials, which must not apply to the writes that are in flight. */
+  addCredentials(): void {
+    this.#pipeline(1, () => this.session.authenticate(`user${this.random.nextInt(2)}:secret`));
   }
 
   /** Pipelines requests whose results only the oracles check, unless the client cannot write now. */

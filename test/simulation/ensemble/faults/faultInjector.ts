@@ -21,6 +21,7 @@ import {
   floodIsolatedLeader,
   injectFaultIntoBareMajority,
   interruptWrites,
+  isolateLearner,
   overlapCleanup,
   overlapWrites,
   replaceRunningLeader,
@@ -111,6 +112,12 @@ export class FaultInjector {
   readonly #clients: readonly SimulatedClient[];
   readonly #dataFaults: DataFaultInjector;
   readonly #membershipChanges: ReconfigInjector;
+  /** Faults that a failover series selects. They are in no group, so a run never picks them at random. */
+  readonly #seriesFaults: FaultGroup = {
+    divergeDuringWrites: () =>
+      interruptWrites(this.#cluster, this.#clients, (sid) => this.#dataFaults.injectDivergence(sid)),
+    isolateLearner: () => isolateLearner(this.#cluster, this.#clients),
+  };
 
   constructor(
     cluster: Cluster,
@@ -154,7 +161,7 @@ export class FaultInjector {
   }
 
   inject(name: string): void {
-    const group = Object.values(this.groups).find((faults) => name in faults);
+    const group = [...Object.values(this.groups), this.#seriesFaults].find((faults) => name in faults);
     if (group === undefined) throw new Error(`unknown fault ${name}`);
     group[name]();
   }
@@ -388,7 +395,7 @@ export class FaultInjector {
       corruptSeveral: () => dataFaults.corrupt(cluster.sids.filter(() => cluster.random.chance(0.7))),
       diverge: () => {
         if (cluster.random.chance(0.5)) dataFaults.injectDivergence(cluster.pickRandomSid());
-        else interruptWrites(cluster, this.#clients, (sid) => dataFaults.injectDivergence(sid));
+        else this.inject("divergeDuringWrites");
       },
       wipeInBareMajority: () => injectFaultIntoBareMajority(cluster, (sid) => dataFaults.wipe(sid)),
       loseLogsInBareMajority: () =>

@@ -250,6 +250,7 @@ export function interruptWrites(
     for (const client of clients) {
       if (random.chance(0.3)) client.repeat("sync", 1);
       client.repeat("set", 1 + random.nextInt(3));
+      if (random.chance(0.1)) client.addCredentials();
     }
     cluster.schedule(random.next() * (kind === 0 ? 4 : 10), () => {
       injectFault?.(learnerSid);
@@ -312,6 +313,23 @@ export function replaceRunningLeader(cluster: Cluster, clients: readonly Simulat
   cluster.schedule(3 * clientStepMs, () => {
     cluster.pause(leaderSid, pauseMs);
     cluster.schedule(random.nextInt(10), elect);
+  });
+}
+
+/** Cuts a learner off until the sessions of its clients have expired. They have ephemeral znodes, and only ping. */
+export function isolateLearner(cluster: Cluster, clients: readonly SimulatedClient[]): void {
+  const { tickTimeMs } = cluster.settings.server;
+  const learnerSid = cluster.random.shuffle(cluster.getSidsExcept(cluster.getLeaderSid()))[0];
+  const timeoutMs = (4 + cluster.random.nextInt(7)) * tickTimeMs;
+  const durationMs = timeoutMs + 2 * tickTimeMs;
+  for (const client of clients) {
+    client.session.replace(timeoutMs, learnerSid);
+    client.idle(durationMs);
+    cluster.schedule(clientStepMs, () => client.repeat("ephemeral", 1));
+  }
+  cluster.schedule(2 * clientStepMs, () => {
+    cluster.isolate([learnerSid], durationMs);
+    cluster.getProcess(learnerSid)?.dropConnections();
   });
 }
 

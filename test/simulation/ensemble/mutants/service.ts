@@ -26,15 +26,6 @@ export const staleReadMutants: Mutants = {
       },
     ],
   },
-  "a sync overtakes the earlier writes of a resumed session": {
-    patches: [
-      {
-        file: "requests/pipeline/sessionValidation.ts",
-        before: "this.#commitBarriers.onResume(zxid);",
-        after: "",
-      },
-    ],
-  },
   // This mutant reproduces the behavior of ZooKeeper's leader.
   "a leader replies to a sync without confirming its quorum": {
     faultKinds: ["deposeLeader"],
