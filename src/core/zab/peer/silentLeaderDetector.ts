@@ -17,6 +17,12 @@ import type { PeerRole } from "./peerRole.ts";
 const preVotesUntilTimeout = 3;
 
 /**
+ * How long a voter's agreement lasts, as a fraction of the timeout. A voter repeats its pre-vote after a quarter
+ * of the timeout, but only after half of it if the leader has answered.
+ */
+const maxPreVoteGapRatio = 3 / 8;
+
+/**
  * An election takes about six consecutive syncs. On a slower disk, it would end after Curator has given up
  * most sessions of 4 s, which could have survived a pause of the leader.
  */
@@ -202,7 +208,7 @@ export class SilentLeaderDetector {
 
   #getRecentPreVotes(sid: bigint, learner: Learner): PreVoteSeries | null {
     const series = this.#deps.voters.get(sid).process.preVotes;
-    const recentMs = this.#deps.clock.monotonicMs - this.#getTimeoutMs(learner) / 2;
+    const recentMs = this.#deps.clock.monotonicMs - this.#getTimeoutMs(learner) * maxPreVoteGapRatio;
     return series !== null && series.lastMs >= recentMs ? series : null;
   }
 
