@@ -1,5 +1,6 @@
 import { copyToPool } from "../bufferPool.ts";
 import type { SeededRandom } from "../random.ts";
+import type { LinkOutages } from "./linkOutages.ts";
 import type { VirtualTime } from "./virtualTime.ts";
 
 /** Callbacks for the events on one end of a connection. */
@@ -14,6 +15,8 @@ export interface Endpoint {
   readonly isAlive: boolean;
   /** Nothing is delivered to the process before this time. */
   readonly pausedUntilMs: number;
+  /** Set if the work of the process takes time. What it sends leaves after the work so far. */
+  readonly cpu?: { readonly remainingMs: number } | null;
 }
 
 /** Delay before the network retries a message that could not be delivered. */
@@ -51,6 +54,8 @@ export class SimulatedNetwork {
   lossRate = 0;
   /** Whether connections break in the middle of a snapshot. */
   shouldBreakSnapshots = false;
+  /** Null unless the run has outages of all links. */
+  outages: LinkOutages | null = null;
   /** Called with everything that a server sends or writes, if the run records its output. */
   recordOutput: ((label: string, bytes: Uint8Array | null) => void) | null = null;
   /** Called with both ends of each new connection. */
@@ -88,6 +93,11 @@ export class SimulatedNetwork {
     );
   }
 
+  /** Returns how long a message waits for its sender's CPU and for a retransmission after an outage. */
+  getSendDelayMs(from: Endpoint, flow: unknown): number {
+    return Math.max(from.cpu?.remainingMs ?? 0, this.outages?.getDelayMs(flow, from.sid) ?? 0);
+  }
+
   healAll(): void {
     this.#extraDelayMsByLink.clear();
     this.#partitionedLinks.clear();
@@ -104,7 +114,7 @@ export class SimulatedNetwork {
   /** Whether any link is partitioned, slow or lossy. */
   get hasFaults(): boolean {
     const isSlow = this.#extraDelayMsByLink.size > 0 || this.maxExtraDelayMs > 0;
-    return this.hasPartitions || isSlow || this.lossRate > 0;
+    return this.hasPartitions || isSlow || this.lossRate > 0 || this.outages?.isActive === true;
   }
 
   isPartitioned(from: bigint, to: bigint): boolean {
@@ -172,7 +182,8 @@ export class SimulatedNetwork {
       return waitMs <= 0;
     };
     const isLost = this.lossRate > 0 && this.#random.chance(this.lossRate);
-    this.time.schedule(this.delayMs + (isLost ? retransmitDelayMs : 0), deliver);
+    const waitMs = isLost ? retransmitDelayMs : this.getSendDelayMs(from, linkKey);
+    this.time.schedule(this.delayMs + waitMs, deliver);
   }
 
   /** Creates a connection and returns both of its ends. */
@@ -264,7 +275,9 @@ export class SimulatedSocket {
     const { time } = this.#network;
     const arrivalMs = Math.max(
       this.#lastArrivalMs,
-      time.nowMs + this.#network.getLinkDelayMs(sender.owner.sid, this.owner.sid),
+      time.nowMs +
+        this.#network.getSendDelayMs(sender.owner, sender) +
+        this.#network.getLinkDelayMs(sender.owner.sid, this.owner.sid),
     );
     this.#lastArrivalMs = arrivalMs;
     const generation = this.#generation;
@@ -286,7 +299,9 @@ export class SimulatedSocket {
         this.owner.pausedUntilMs > time.nowMs;
       if (isBlocked) {
         this.#isRetrying = true;
-        time.schedule(retryDelayMs, () => this.#drain(sender));
+        // A busy process must read its sockets in turn with its other inputs, or they could starve.
+        const busyMs = (this.owner.cpu ?? null) === null ? 0 : this.owner.pausedUntilMs - time.nowMs;
+        time.schedule(busyMs > 0 ? busyMs : retryDelayMs, () => this.#drain(sender));
         return;
       }
       this.#pendingDeliveries.shift()?.();
