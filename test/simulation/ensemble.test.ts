@@ -72,6 +72,18 @@ describe("EnsembleSimulation", function () {
     await runUntilCase("corruptSeveral", 12, "corrupt servers waiting for a quorum");
   });
 
+  it("stays available if the leader pauses repeatedly", async () => {
+    const { violations, caseCounts } = await new EnsembleSimulation({
+      seed: 4,
+      recurringFaults: "only",
+    }).run();
+    expect(violations).to.deep.equal([]);
+    expect([...caseCounts.keys()]).to.include.members([
+      "recurring faults: leaderPauses",
+      "dead sessions expired under a recurring fault",
+    ]);
+  });
+
   it("is deterministic for a given seed", async () => {
     const options = { seed: 77, seconds: 6, shouldHashOutput: true };
     const [firstRun, secondRun] = [

@@ -1,4 +1,5 @@
 import { seriesViolationPrefix } from "./failoverSeries.ts";
+import { recurringViolationPrefix } from "./faults/recurringFaults.ts";
 import { EnsembleSimulation, type SimulationOptions, type SimulationResult } from "./simulation.ts";
 import { storageViolationPrefix } from "./storage/storageExercise.ts";
 
@@ -17,8 +18,8 @@ export interface MinimizedRun {
  */
 export async function shrink(options: SimulationOptions, result: SimulationResult): Promise<MinimizedRun> {
   let smallestRun: MinimizedRun = { options, result };
-  // The storage exercise and the failover series are independent of the faults that follow them.
-  const prefixes = [storageViolationPrefix, seriesViolationPrefix];
+  // These parts of a run do not depend on its faults and clients.
+  const prefixes = [storageViolationPrefix, seriesViolationPrefix, recurringViolationPrefix];
   if (prefixes.some((prefix) => result.violations.at(0)?.startsWith(prefix))) return smallestRun;
   let attempts = 0;
   const tryCandidate = async (candidate: SimulationOptions): Promise<boolean> => {
@@ -27,6 +28,7 @@ export async function shrink(options: SimulationOptions, result: SimulationResul
       ...candidate,
       hasStorageExercise: false,
       hasFailoverSeries: false,
+      recurringFaults: "skip",
     }).run();
     // Reject a candidate that fails differently or injects more faults. Either can happen, because changing
     // the duration or the client count changes the random sequence.

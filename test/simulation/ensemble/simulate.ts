@@ -3,6 +3,7 @@
 //   --seed N: the first seed
 //   --servers N, --seconds N: ensemble size and simulated fault injection time (default: from the seed)
 //   --mixed: mix the previous release and the current code, with upgrades and downgrades
+//   --recurring: run only the recurring faults, for every seed
 //   --count N, --minutes M: run consecutive seeds, limited by count or by time
 //   --lying-disks: use disks that acknowledge data before it is durable; the run must fail
 //   --keep-going: list every failing seed without shrinking it
@@ -30,12 +31,14 @@ const { values } = parseArgs({
     minutes: { type: "string" },
     "lying-disks": { type: "boolean", default: false },
     mixed: { type: "boolean", default: false },
+    recurring: { type: "boolean", default: false },
     "keep-going": { type: "boolean", default: false },
     "require-cases": { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
     digests: { type: "boolean", default: false },
   },
 });
+if (values.mixed && values.recurring) throw new Error("--recurring does not support --mixed");
 const lastRelease = values.mixed ? await loadLastRelease() : null;
 if (typeof lastRelease === "string") {
   process.stdout.write(`skipped: ${lastRelease}\n0 passed, 0 failed, 1 skipped\n`);
@@ -62,6 +65,7 @@ for (
     lastRelease,
     hasLyingDisks: values["lying-disks"],
     shouldHashOutput: values.digests,
+    ...(values.recurring ? { recurringFaults: "only" as const } : {}),
   };
   const result = await new EnsembleSimulation(options).run();
   resetMemoryPool();

@@ -12,6 +12,12 @@ import { planFailoverSeries, seriesViolationPrefix } from "./failoverSeries.ts";
 import { DataFaultInjector } from "./faults/dataFaults.ts";
 import { FaultInjector } from "./faults/faultInjector.ts";
 import { ReconfigInjector } from "./faults/membershipChanges.ts";
+import {
+  getRecurringSettings,
+  getRecurringThinkMs,
+  RecurringFaults,
+  recurringViolationPrefix,
+} from "./faults/recurringFaults.ts";
 import { growByRollingRestart } from "./faults/staticGrowth.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { BoundsChecker } from "./oracles/bounds.ts";
@@ -74,6 +80,11 @@ export interface SimulationOptions {
   readonly hasFailoverSeries?: boolean;
   /** Injects `faultKinds` in order, each after the recovery from the previous one, and skips the later phases. */
   readonly isSeries?: boolean;
+  /**
+   * Whether to run only the recurring faults, or to skip them. By default, they follow the run of every fourth
+   * seed, unless `faultKinds` selects faults or the run is mixed-version.
+   */
+  readonly recurringFaults?: "only" | "skip";
   /** Whether `digest` also covers every vote, packet, disk operation and reply, with its time. */
   readonly shouldHashOutput?: boolean;
 }
@@ -151,9 +162,13 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     const swarm = (this.#swarm = new Swarm(seed));
     // The previous release can elect two leaders while its member lists differ.
     const releaseSettings = lastRelease === null ? {} : { staticGrowth: false };
-    const overrides = { ...releaseSettings, ...mutant?.settings, ...options.settings };
+    const isRecurring = options.recurringFaults === "only";
+    // Fewer than three servers cannot replace a silent leader.
+    const serverCount = Math.max(options.servers ?? swarm.serverCount, isRecurring ? 3 : 1);
+    const overrides = isRecurring
+      ? getRecurringSettings(seed, serverCount)
+      : { ...releaseSettings, ...mutant?.settings, ...options.settings };
     const sampler = (this.#sampler = new SettingSampler(seed, overrides));
-    const serverCount = options.servers ?? swarm.serverCount;
     const settings = (this.settings = sampleSettings(sampler, serverCount));
     this.#options = options;
     this.#random = new SeededRandom(seed);
@@ -206,11 +221,11 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     const clientOptions = {
       operations: swarm.operations,
       workloads: this.#workloads,
-      maxThinkMs: swarm.maxThinkMs,
+      maxThinkMs: isRecurring ? getRecurringThinkMs(seed) : swarm.maxThinkMs,
     };
     this.#operatorClient = new OperatorClient(this, this.#forkRandom());
     this.#clients = ["a", "b", "c", "d"]
-      .slice(0, options.clients)
+      .slice(0, isRecurring ? 2 : options.clients)
       .map((name) => new SimulatedClient(name, this, this.#forkRandom(), clientOptions));
     const membershipChanges = new ReconfigInjector({
       sids,
@@ -241,10 +256,12 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   async run(): Promise<SimulationResult> {
     const startMs = this.time.nowMs;
-    await this.#runFailoverSeries();
+    if (this.#options.recurringFaults !== "only") await this.#runFailoverSeries();
     applyConstants(this.settings.constants);
-    if ((this.#options.faultKinds ?? []).length === 0) runTrials(this.#options.seed, this);
-    await this.#exerciseStorage();
+    const { seed, faultKinds = [], lastRelease = null, recurringFaults } = this.#options;
+    const recurring = recurringFaults === "only" ? new RecurringFaults(seed, this.#cluster, this) : null;
+    if (faultKinds.length === 0 && recurring === null) runTrials(seed, this);
+    if (recurring === null) await this.#exerciseStorage();
     if (!this.settings.hasStaticGrowth)
       for (const sid of this.sids)
         this.#cluster.schedule(this.#random.nextInt(300), () => this.#cluster.restart(sid));
@@ -253,12 +270,16 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
       await growByRollingRestart(this.#cluster, (...args) => this.#runUntil(...args));
     if (this.#options.isSeries === true) await this.#injectSeries();
     else {
-      await this.#injectFaults();
-      await this.#checkLiveness();
+      if (recurring === null) {
+        await this.#injectFaults();
+        await this.#checkLiveness();
+      } else await this.#injectRecurringFaults(recurring);
       await this.#recover();
       await this.#runFinalPhase();
     }
     applyConstants(new Map());
+    const isDefaultRun = recurringFaults === undefined && faultKinds.length === 0 && lastRelease === null;
+    if (isDefaultRun && seed % 4 === 0 && !this.#isFinished) await this.#runRecurringEnsemble();
     const sum = (getCount: (session: ClientSession) => number): number =>
       this.#sessions.reduce((total, session) => total + getCount(session), 0);
     return {
@@ -363,6 +384,26 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     this.trace(0n, "fault injection stopped");
     this.#faultInjector.targeted.disarm();
     applyConstants(new Map([...this.settings.constants].filter(([key]) => key !== maxZxidCounterKey)));
+  }
+
+  /** Runs the recurring faults on a new ensemble, and adds the outcome to this run. */
+  async #runRecurringEnsemble(): Promise<void> {
+    const result = await new EnsembleSimulation({ ...this.#options, recurringFaults: "only" }).run();
+    this.#traceLines.push(
+      `a new ensemble starts, whose run has the digest ${result.digest}`,
+      ...result.trace,
+    );
+    this.#violations.push(...result.violations);
+    this.#exemption = result.exemption;
+    // The minimum rates of the other cases apply to the first ensemble.
+    for (const [name, count] of result.caseCounts)
+      if (name.includes("recurring")) this.#caseCounts.set(name, count);
+  }
+
+  async #injectRecurringFaults(faults: RecurringFaults): Promise<void> {
+    await this.#runUntil(() => this.#hasConverged(), this.#recoveryTimeoutMs);
+    this.trace(0n, `recurring fault: ${faults.scenario}`);
+    await faults.run((...args) => this.#runUntil(...args).then(() => !this.#isFinished));
   }
 
   /** Time that a healthy quorum gets to resume serving. It allows for several failed elections. */
@@ -629,8 +670,9 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     this.#caseCounts.set(caseName, (this.#caseCounts.get(caseName) ?? 0) + 1);
   }
 
-  reportViolation(message: string): void {
+  reportViolation(problem: string): void {
     if (this.#exemption !== null) return;
+    const message = this.#options.recurringFaults === "only" ? recurringViolationPrefix + problem : problem;
     this.trace(0n, `VIOLATION: ${message}`);
     if (this.#violations.length < 20) this.#violations.push(message);
   }

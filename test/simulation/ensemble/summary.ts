@@ -56,6 +56,7 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "failed writes removed from a log": 0.02,
   "cleanups of refilled znodes": 0.04,
   "cleanups of deleted znodes": 0.04,
+  "dead sessions expired under a recurring fault": 0.12,
 };
 
 /** Aggregates the results of several runs and measures their total CPU time. */

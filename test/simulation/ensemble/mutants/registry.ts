@@ -1,3 +1,4 @@
+import { availabilityMutants } from "./availability.ts";
 import { electionAndDiscoveryMutants } from "./electionAndDiscovery.ts";
 import { failoverMutants } from "./failover.ts";
 import { invariantMutants } from "./invariants.ts";
@@ -27,4 +28,5 @@ export const mutants: Mutants = {
   ...sessionMutants,
   ...syncMutants,
   ...workloadMutants,
+  ...availabilityMutants,
 };
