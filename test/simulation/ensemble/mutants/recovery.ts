@@ -33,8 +33,8 @@ export const recoveryMutants: Mutants = {
   ),
   "general: a fallback may end before the corrupt snapshot": patch(
     "storage/startupRecovery.ts",
-    "if (zxid > lastZxid)",
-    "if (false)",
+    "for (const { name, zxid } of this.#failedSnapshots) {",
+    "for (const { name, zxid } of []) {",
   ),
   "general: recovery does not sync the snapshot directory": patch(
     "storage/startupRecovery.ts",

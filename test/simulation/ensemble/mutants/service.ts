@@ -164,7 +164,7 @@ export const serviceMutants: Mutants = {
       if (leaderWrites === null) return;
       for (const [id, timeoutMs] of timeouts) {
         const session = sessions.get(id);
-        if (session !== undefined) sessions.touch(session, clock.monotonicMs - timeoutMs);
+        if (session !== undefined) sessions.restartTimeout(session, clock.monotonicMs - timeoutMs);
       }
     },
   },
