@@ -1,6 +1,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { TcpProxy } from "../../test/harness/tcpProxy.ts";
 
 const inNamespaceEnvVar = "ZABRA_IN_NAMESPACE";
@@ -27,6 +28,7 @@ export function ip(...args: readonly string[]): void {
 
 /** An unused MAC address. Packets sent to it are silently dropped. */
 const blackHoleMac = "02:00:00:00:00:99";
+const switchMac = "02:00:00:00:00:fe";
 
 /**
  * Simulated hosts, each a separate network namespace, connected to this process by a virtual switch. A
@@ -42,7 +44,8 @@ export class SimulatedHosts {
     this.#hostIds = hostIds;
     execFileSync("mount", ["-t", "tmpfs", "none", "/run"]);
     execFileSync("mkdir", ["/run/netns"]);
-    ip("link", "add", "switch", "type", "bridge");
+    // By default, a bridge takes the address of one of its ports, and changes it when that port is removed.
+    ip("link", "add", "switch", "address", switchMac, "type", "bridge");
     ip("addr", "add", "10.0.0.254/24", "dev", "switch");
     ip("link", "set", "switch", "up");
     for (const hostId of hostIds) this.#attachHost(hostId);
@@ -134,6 +137,22 @@ export class SimulatedHosts {
       ip("-n", `s${from}`, "neigh", "del", getHostAddress(to), "dev", "eth0");
     }
     this.#blockedLinks.clear();
+  }
+
+  /** Silently drops all packets for `durationMs`, including those between the hosts and this process. */
+  async interruptAllLinks(durationMs: number): Promise<void> {
+    // A single process changes all ports at almost the same time.
+    const runBatch = (commands: readonly string[]): void =>
+      void execFileSync("ip", ["-batch", "-"], { input: `${commands.join("\n")}\n` });
+    // Without a port, the switch would lose its carrier, and this process would notice the outage.
+    runBatch([
+      "link add spare type veth peer name peer",
+      "link set peer up",
+      "link set spare master switch up",
+    ]);
+    runBatch(this.#hostIds.map((hostId) => `link set v${hostId} nomaster`));
+    await sleep(durationMs);
+    runBatch([...this.#hostIds.map((hostId) => `link set v${hostId} master switch`), "link del spare"]);
   }
 
   /** Forwards a local port to the same port on the host, so that clients in this process can reach it. */

@@ -6,6 +6,8 @@ import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryNTimes;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
+import org.apache.zookeeper.Watcher;
+import org.apache.zookeeper.Watcher.Event.KeeperState;
 import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ConnectStringParser;
@@ -59,9 +61,18 @@ public class CuratorClients {
         System.out.println(name + " " + sessionId + " " + startMs + " " + System.nanoTime() / 1_000_000);
     }
 
+    static void printDisconnect(String name) {
+        System.out.println(name + " disconnected");
+    }
+
     static void runPlainWriter(String name, int timeoutMs, String servers, int intervalMs) throws Exception {
+        Watcher watcher = event -> {
+            if (event.getState() == KeeperState.Disconnected || event.getState() == KeeperState.Expired) {
+                printDisconnect(name);
+            }
+        };
         while (true) {
-            ZooKeeper client = new ZooKeeper(servers, timeoutMs, event -> {}, false, createHostProvider(servers));
+            ZooKeeper client = new ZooKeeper(servers, timeoutMs, watcher, false, createHostProvider(servers));
             for (boolean isOwner = false; client.getState().isAlive(); ) {
                 Thread.sleep((long) (intervalMs * (0.5 + Math.random())));
                 long startMs = System.nanoTime() / 1_000_000;
@@ -78,6 +89,9 @@ public class CuratorClients {
     }
 
     static void run(String name, String activity, CuratorFramework client, int intervalMs) throws Exception {
+        client.getConnectionStateListenable().addListener((ignored, state) -> {
+            if (!state.isConnected()) printDisconnect(name);
+        });
         long ownerId = 0;
         for (int step = 0; ; step++) {
             Thread.sleep((long) (intervalMs * (0.5 + Math.random())));

@@ -13,6 +13,7 @@ import { formatSeconds } from "../report.ts";
 import { comparedFaults } from "./faults.ts";
 import { prepareClients } from "./realClients.ts";
 import { canRun, defaultFaultSeconds, exitIfUnsupported, runFault } from "./runs.ts";
+import { formatTable, type TableRow } from "./table.ts";
 import { formatResult, listDefects, listExemptions, listFailedMetrics, metricNames } from "./verdict.ts";
 
 const options = parseOrExit(() => {
@@ -36,10 +37,12 @@ const options = parseOrExit(() => {
 exitIfUnsupported();
 const runner = new RowRunner(true);
 const clientCommands = prepareClients(runner.dir);
+const tableRows: TableRow[] = [];
 
 /** Repeats the fault while a metric has failed in every attempt. Returns the problems. */
 async function compare(fault: string, dir: string): Promise<string[]> {
   const spec = { fault, seconds: options.seconds, seed: options.seed, clientCommands };
+  const judgedFault = { name: fault, durationMs: options.seconds * 1000, ...comparedFaults[fault] };
   let failedMetrics = metricNames;
   const defects: string[] = [];
   let isComplete = false;
@@ -52,8 +55,13 @@ async function compare(fault: string, dir: string): Promise<string[]> {
     );
     if (runner.isAborted) return ["interrupted"];
     process.stdout.write(`    Zabra:     ${formatResult(zabra)}\n    ZooKeeper: ${formatResult(apache)}\n`);
+    tableRows.push(
+      { fault, attempt, servers: "Zabra", result: zabra },
+      { fault, attempt, servers: "ZooKeeper", result: apache },
+    );
     defects.push(...listDefects(zabra, apache));
-    failedMetrics = failedMetrics.filter((name) => listFailedMetrics(fault, zabra, apache).includes(name));
+    const worseMetrics = listFailedMetrics(judgedFault, zabra, apache);
+    failedMetrics = failedMetrics.filter((name) => worseMetrics.includes(name));
     if (failedMetrics.length === 0) return defects;
     isComplete ||= !("error" in zabra || "error" in apache);
   }
@@ -69,5 +77,6 @@ for (const fault of options.faults.filter(canRun)) {
   if (problems.length === 0 && !options.shouldKeepDirs) rmSync(dir, { recursive: true });
   if (runner.isAborted) break;
 }
+process.stdout.write(`\n${formatTable(tableRows)}\n\n`);
 if (options.shouldKeepDirs) process.exit(printTotals());
 finishAndExit(runner.dir);

@@ -4,8 +4,10 @@ import { median } from "../../../../bench/table.ts";
 import { RawClient } from "../../../../test/harness/rawClient.ts";
 import { allFaults } from "../faults/allFaults.ts";
 import type { Faults } from "../faults/fault.ts";
+import { cpuLimitFaults } from "../faults/cpuLimitFaults.ts";
 import { grayFaults } from "../faults/grayFaults.ts";
 import { routineOperations } from "../faults/routineOperations.ts";
+import { transientFaults } from "../faults/transientFaults.ts";
 import type { Cluster } from "../machines/cluster.ts";
 import { waitUntil } from "../timeouts.ts";
 
@@ -35,6 +37,8 @@ export const comparedFaults: Faults = {
     Object.entries(allFaults).filter(([, fault]) => fault.shouldReadWithoutSync !== true),
   ),
   ...grayFaults,
+  ...transientFaults,
+  ...cpuLimitFaults,
   ...routineOperations,
 };
 

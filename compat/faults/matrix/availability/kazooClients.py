@@ -7,7 +7,7 @@ import sys
 import threading
 import time
 
-from kazoo.client import KazooClient
+from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import KazooException
 
 
@@ -19,6 +19,12 @@ def run(name, activity, timeout_ms, servers):
     # By default, the delay between attempts keeps doubling, and would exceed the outage that is being measured.
     client = KazooClient(servers, timeout=int(timeout_ms) / 1000, randomize_hosts=False, logger=logging.getLogger(name),
                          connection_retry={"max_tries": -1, "max_delay": 1})
+
+    def on_state_change(state):
+        if state != KazooState.CONNECTED:
+            os.write(1, f"{name} disconnected\n".encode())
+
+    client.add_listener(on_state_change)
     client.start_async()
     owner_id = None
     for step in itertools.count():

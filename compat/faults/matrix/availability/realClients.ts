@@ -2,7 +2,8 @@
  * Curator and kazoo clients, in one process per library. The arguments of each process are the mean interval
  * between a client's steps, and "<name> <activity> <timeout> <servers>" for each client. A client prints
  * "<name> <session ID> <start> <end>" after each successful step. Times are in ms on the monotonic clock. An
- * idle client sends only pings, and its step succeeds if it is connected.
+ * idle client sends only pings, and its step succeeds if it is connected. A client prints "<name>
+ * disconnected" whenever its library reports a suspended connection or a lost session.
  */
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { openSync } from "node:fs";
@@ -18,11 +19,12 @@ import type { Machine } from "../machines/machine.ts";
 import { defaultTimeoutMs, waitUntil } from "../timeouts.ts";
 
 const stepIntervalMs = 500;
-const timeoutsSeconds = [4, 6, 10, 30];
+export const timeoutsSeconds = [4, 6, 10, 30];
 const activities = ["idle", "reading", "writing"] as const;
 const roles = ["leader", "follower", "other"];
 /** Curator gives up a suspended session, which hides whether the server has expired the session too. */
 const plainWritersPerMember = 3;
+const plainTimeoutsSeconds = [4, 30];
 
 /** The command that starts each library's process. */
 export type ClientCommands = Readonly<Record<string, readonly string[]>>;
@@ -67,6 +69,7 @@ export function prepareClients(dir: string): ClientCommands {
 export class RealClients implements Load {
   readonly #clients: Client[] = [];
   readonly #processes: ChildProcess[] = [];
+  readonly #disconnectedNames = new Set<string>();
   #startMs = 0;
 
   /** `members` are the leader, the follower that faults affect, and the other follower. */
@@ -84,6 +87,7 @@ export class RealClients implements Load {
     }
     await this.waitForProgress();
     for (const { steps } of this.#clients) steps.splice(0, steps.length - 1);
+    this.#disconnectedNames.clear();
     this.#startMs = getTimeMs();
   }
 
@@ -94,8 +98,9 @@ export class RealClients implements Load {
       activities.map((activity) => ({ prefix: library, seconds, activity })),
     );
     if (library === "curator")
-      for (let i = 1; i <= plainWritersPerMember; i++)
-        profiles.push({ prefix: `java${i}`, seconds: timeoutsSeconds[0], activity: "writing" });
+      for (const seconds of plainTimeoutsSeconds)
+        for (let i = 1; i <= plainWritersPerMember; i++)
+          profiles.push({ prefix: `java${i}`, seconds, activity: "writing" });
     return profiles.flatMap(({ prefix, seconds, activity }) =>
       roles.map((role, i) => {
         const name = `${prefix}-${seconds}s-${activity}-${role}`;
@@ -108,6 +113,7 @@ export class RealClients implements Load {
 
   #handleLine(line: string): void {
     const [name, sessionId, startMs, endMs] = line.split(" ");
+    if (line === `${name} disconnected`) return void this.#disconnectedNames.add(name);
     const step = { sessionId: BigInt(sessionId), startMs: Number(startMs), endMs: Number(endMs) };
     this.#clients.find((client) => client.name === name)?.steps.push(step);
   }
@@ -132,6 +138,11 @@ export class RealClients implements Load {
       () => listWaitingClients().length === 0,
       { timeoutMs: defaultTimeoutMs, intervalMs: 100 },
     );
+  }
+
+  /** Returns the clients whose library has reported at least one disconnect. */
+  listDisconnectedClients(): string[] {
+    return [...this.#disconnectedNames];
   }
 
   /** Returns the clients that have given up their first session, or whose ephemeral znode was deleted. */

@@ -59,11 +59,13 @@ async function measure(): Promise<Measurement> {
   await recover();
   const lastLeader = await cluster.waitForLeader();
   const lostSessions = await load.listLostSessions(lastLeader);
+  const disconnectedClients = load.listDisconnectedClients();
   load.kill();
   return {
     evidence,
     outages: load.measureOutages(),
     lostSessions,
+    disconnectedClients,
     operatorSteps: supervisor.interventions,
     electionCount: lastLeader.readEpoch() - firstEpoch,
     directories: spec.servers === "apache" ? await checkDirectories() : [],

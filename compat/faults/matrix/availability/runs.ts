@@ -18,6 +18,8 @@ export interface Measurement {
   readonly evidence: string;
   /** The names of the clients. */
   readonly lostSessions: readonly string[];
+  /** The names of the clients that were disconnected at least once. */
+  readonly disconnectedClients: readonly string[];
   readonly outages: Outages;
   readonly operatorSteps: readonly string[];
   readonly electionCount: number;

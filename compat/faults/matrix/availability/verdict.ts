@@ -1,4 +1,6 @@
+import type { Fault } from "../faults/fault.ts";
 import { formatSeconds } from "../report.ts";
+import { timeoutsSeconds } from "./realClients.ts";
 import type { Measurement, RunResult } from "./runs.ts";
 
 interface Metric {
@@ -8,7 +10,35 @@ interface Metric {
   readonly noise: number;
 }
 
+/** A fault, with the duration that it has in this run. */
+export interface JudgedFault extends Pick<Fault, "maxElections"> {
+  readonly name: string;
+  readonly durationMs: number;
+}
+
 const relativeNoise = 0.1;
+
+/** Disconnects are judged only for this session timeout, and for faults up to this duration. */
+const judgedTimeoutSeconds = 30;
+const maxShortFaultMs = 5000;
+/** Zabra disconnects a client if it cannot prove that keeping it is safe. */
+const disconnectTolerance = 2;
+
+export function countDisconnects({ disconnectedClients }: Measurement, timeoutSeconds: number): number {
+  return disconnectedClients.filter((name) => name.includes(`-${timeoutSeconds}s-`)).length;
+}
+
+/** Metrics that only some faults limit. Each function returns whether Zabra exceeds the limit. */
+const limits: Readonly<
+  Record<string, (fault: JudgedFault, zabra: Measurement, apache: Measurement) => boolean>
+> = {
+  disconnects: ({ durationMs }, zabra, apache) =>
+    durationMs <= maxShortFaultMs &&
+    countDisconnects(zabra, judgedTimeoutSeconds) >
+      countDisconnects(apache, judgedTimeoutSeconds) + disconnectTolerance,
+  elections: ({ maxElections = Infinity }, zabra, apache) =>
+    zabra.electionCount > Math.max(maxElections, apache.electionCount),
+};
 
 function countLostSessions(clientPattern: RegExp): Metric {
   return {
@@ -66,17 +96,18 @@ export function listExemptions(fault: string): string[] {
   );
 }
 
-export const metricNames = Object.keys(metrics);
+export const metricNames = [...Object.keys(metrics), ...Object.keys(limits)];
 
 /** Returns the metrics in which Zabra is worse beyond noise, or all metrics if a run did not complete. */
-export function listFailedMetrics(fault: string, zabra: RunResult, apache: RunResult): string[] {
+export function listFailedMetrics(fault: JudgedFault, zabra: RunResult, apache: RunResult): string[] {
   if ("error" in zabra) return metricNames;
   if ("error" in apache) return apache.isKnownIssue === true ? [] : metricNames;
   return metricNames.filter((name) => {
+    if (name in limits) return limits[name](fault, zabra, apache);
     const { read, noise } = metrics[name];
     return (
-      read(omitExemptClients(fault, zabra)) >
-      read(omitExemptClients(fault, apache)) * (1 + relativeNoise) + noise
+      read(omitExemptClients(fault.name, zabra)) >
+      read(omitExemptClients(fault.name, apache)) * (1 + relativeNoise) + noise
     );
   });
 }
@@ -99,7 +130,7 @@ export function formatResult(result: RunResult): string {
   const acceptedCount = directories.filter(({ rejections }) => rejections.length === 0).length;
   const acceptance =
     directories.length > 0 && `${acceptedCount} of ${directories.length} directories accepted`;
-  return [values.join(", "), `elections ${electionCount}`, evidence, ...operatorSteps, acceptance]
-    .filter(Boolean)
-    .join("; ");
+  const disconnects = timeoutsSeconds.map((seconds) => `${countDisconnects(result, seconds)} (${seconds} s)`);
+  const counts = [`disconnected ${disconnects.join(", ")}`, `elections ${electionCount}`];
+  return [values.join(", "), ...counts, evidence, ...operatorSteps, acceptance].filter(Boolean).join("; ");
 }

@@ -48,6 +48,13 @@ export interface Fault extends ClusterOptions {
    */
   readonly shouldReadWithoutSync?: boolean;
   /**
+   * How long the fault lasts, or each occurrence if it recurs. The availability comparison assumes the row's
+   * configured fault duration if this is not set.
+   */
+  readonly durationMs?: number;
+  /** The number of elections that the availability comparison allows Zabra, unless ZooKeeper has more. */
+  readonly maxElections?: number;
+  /**
    * Injects the fault and then clears it. Returns a description of the fault's observed effect, or rejects if
    * the fault had no effect.
    */
@@ -68,4 +75,9 @@ export async function waitForMemberToStopServing({ load }: FaultContext, member:
   await waitUntil(`server ${member.sid} stops serving`, async () => !(await member.isServing()));
   await load.waitForNextWrite();
   return `writes continued without server ${member.sid}`;
+}
+
+/** Fails the run for a missed requirement that only Zabra has to meet. ZooKeeper's run continues. */
+export function failIfZabra({ leader }: FaultContext, message: string): void {
+  if (leader.kind === "zabra") throw new Error(message);
 }

@@ -19,6 +19,7 @@ type SelectTargets = (context: FaultContext) => readonly Machine[];
 
 function createDiskStall(selectTargets: SelectTargets): Fault {
   return {
+    durationMs: diskStallMs,
     async inject(context) {
       const stallContext = { ...context, waitFaultDuration: () => sleep(diskStallMs) };
       const count = await injectDiskFault(stallContext, selectTargets(context), ["isStuck", 1], "stuckCount");
@@ -27,8 +28,10 @@ function createDiskStall(selectTargets: SelectTargets): Fault {
   };
 }
 
-function createLeaderPauses(count: number, pauseMs: number): Fault {
+export function createLeaderPauses(count: number, pauseMs: number): Fault {
   return {
+    durationMs: pauseMs,
+    maxElections: 1,
     async inject({ leader }) {
       for (let i = 0; i < count; i++) {
         await leader.pause(pauseMs);
@@ -59,6 +62,7 @@ function createSlowLinks(selectTargets: SelectTargets, roundTripMs: number, loss
 function createDnsOutage(createFailure: (leader: Machine) => NameServer["getFailure"]): Fault {
   return {
     hasDns: true,
+    durationMs: dnsCacheMs,
     // This setting stands in for a hosts file that has the member's own name.
     settings: { quorumListenOnAllIPs: true },
     async inject({ cluster: { nameServer }, leader, waitFaultDuration }) {
