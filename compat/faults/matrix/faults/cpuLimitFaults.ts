@@ -17,24 +17,39 @@ const multiTimeoutMs = 40_000;
 /** Gives the limiter time to start. */
 const warmUpMs = 1000;
 
-/** Returns a function that runs the operation and returns its duration, or undefined if it fails. */
-type PrepareOperation = (context: FaultContext) => Promise<() => Promise<number | undefined>>;
+interface Operation {
+  /** Returns the duration of the operation, or undefined if it fails. */
+  run(): Promise<number | undefined>;
+  cleanUp?(): Promise<void>;
+}
+
+type PrepareOperation = (context: FaultContext) => Promise<Operation>;
 
 const prepareExpiry: PrepareOperation = async ({ cluster, leader }) => {
   await abandonSession(leader, largeSessionTimeoutMs, ephemeralCount);
-  return () => measureExpiry(cluster.members, expiryTimeoutMs);
+  return { run: () => measureExpiry(cluster.members, expiryTimeoutMs) };
 };
 
-const prepareMulti: PrepareOperation = async ({ leader }) => {
+const prepareMulti: PrepareOperation = async ({ cluster, leader }) => {
   const client = await RawClient.openSession(leader.port, multiTimeoutMs);
   await client.create("/m");
-  const multi = requests.multi(Array.from({ length: createCount }, (_, i) => requests.create(`/m/${i}`)));
-  return async () => {
-    const startMs = performance.now();
-    client.submit(multi);
-    const reply = await withTimeoutFallback(client.next(), multiTimeoutMs, null);
-    client.close();
-    return reply?.err === Code.ok && !isFailedMulti(reply.body) ? performance.now() - startMs : undefined;
+  const paths = Array.from({ length: createCount }, (_, i) => `/m/${i}`);
+  const multi = requests.multi(paths.map((path) => requests.create(path)));
+  return {
+    async run() {
+      const startMs = performance.now();
+      client.submit(multi);
+      const reply = await withTimeoutFallback(client.next(), multiTimeoutMs, null);
+      client.close();
+      return reply?.err === Code.ok && !isFailedMulti(reply.body) ? performance.now() - startMs : undefined;
+    },
+    // Comparing the data directories would otherwise take most of the row's time.
+    async cleanUp() {
+      const cleaner = await RawClient.openSession((await cluster.waitUntilFormed()).port, multiTimeoutMs);
+      await cleaner.multi(paths.map((path) => requests.delete(path)));
+      await cleaner.closeSession();
+      cleaner.close();
+    },
   };
 };
 
@@ -44,21 +59,22 @@ function createCpuLimit(millicores: number, operationName: string, prepare: Prep
     durationMs: Infinity,
     maxElections: 3,
     async inject(context) {
-      const runOperation = await prepare(context);
-      const { result: elapsedMs, throttledCount } = await withCpuLimit(
+      const operation = await prepare(context);
+      const { result: elapsedMs, throttling } = await withCpuLimit(
         context.cluster.members,
         millicores,
         async () => {
           await sleep(warmUpMs);
-          const operationMs = await runOperation();
+          const operationMs = await operation.run();
           // A member that is still applying the operation can cause an election too.
           if (operationMs !== undefined) await context.load.waitForNextWrite();
           return operationMs;
         },
       );
       const outcome = elapsedMs === undefined ? "did not complete" : `took ${formatSeconds(elapsedMs)}`;
-      const evidence = `${operationName} ${outcome}; the members were throttled ${throttledCount} times`;
+      const evidence = `${operationName} ${outcome}; ${throttling}`;
       if (elapsedMs === undefined) failIfZabra(context, evidence);
+      await operation.cleanUp?.();
       return evidence;
     },
   };

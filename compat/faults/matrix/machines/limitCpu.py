@@ -2,8 +2,9 @@
 
   limitCpu.py <millicores> <pid>...
 
-Runs until its standard input is closed, and then prints how often it stopped a process. Unlike a cgroup, this
-needs no privileges. A process can overrun its quota between two checks, which is deducted from later periods.
+Runs until its standard input is closed, and then prints how often it stopped a process, and the longest stop in
+ms. Unlike a cgroup, this needs no privileges. A process can overrun its quota between two checks, which is
+deducted from later periods.
 """
 import os
 import select
@@ -20,9 +21,14 @@ def get_cpu_seconds(pid):
     return time.clock_gettime(~pid << 3 | 2)
 
 
+def resume(pid):
+    os.kill(pid, signal.SIGCONT)
+    stop_durations.append(time.monotonic() - stop_times.pop(pid))
+
+
 quota_seconds = int(sys.argv[1]) / 1000 * PERIOD_SECONDS
 allowed_seconds = {pid: get_cpu_seconds(pid) + quota_seconds for pid in map(int, sys.argv[2:])}
-stopped_pids, stop_count, period_start = set(), 0, time.monotonic()
+stop_times, stop_durations, period_start = {}, [], time.monotonic()
 try:
     while not select.select([sys.stdin], [], [], CHECK_INTERVAL_SECONDS)[0]:
         period_count = (time.monotonic() - period_start) // PERIOD_SECONDS
@@ -31,11 +37,12 @@ try:
             used = get_cpu_seconds(pid)
             allowed_seconds[pid] = min(allowed + period_count * quota_seconds, used + quota_seconds)
             is_throttled = used >= allowed_seconds[pid]
-            if is_throttled != (pid in stopped_pids):
-                os.kill(pid, signal.SIGSTOP if is_throttled else signal.SIGCONT)
-                stopped_pids ^= {pid}
-                stop_count += is_throttled
+            if is_throttled and pid not in stop_times:
+                os.kill(pid, signal.SIGSTOP)
+                stop_times[pid] = time.monotonic()
+            elif not is_throttled and pid in stop_times:
+                resume(pid)
 finally:
-    for pid in stopped_pids:
-        os.kill(pid, signal.SIGCONT)
-print(stop_count)
+    for pid in list(stop_times):
+        resume(pid)
+print(len(stop_durations), round(1000 * max(stop_durations, default=0)))
