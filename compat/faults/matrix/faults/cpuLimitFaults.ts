@@ -9,7 +9,7 @@ import { failIfZabra, type Fault, type FaultContext, type Faults } from "./fault
 
 const ephemeralCount = 20_000;
 const largeSessionTimeoutMs = 10_000;
-const expiryTimeoutMs = 80_000;
+const expiryTimeoutMs = 40_000;
 /** The multi is just below the default `jute.maxbuffer`. */
 const createCount = 18_000;
 /** The longest session timeout that the usual zoo.cfg allows. */
@@ -57,7 +57,8 @@ function createCpuLimit(millicores: number, operationName: string, prepare: Prep
   return {
     // The limit lasts as long as the operation takes.
     durationMs: Infinity,
-    maxElections: 3,
+    // The leader announces both operations, so only the throttling itself can cause a false alarm.
+    maxElections: 1,
     async inject(context) {
       const operation = await prepare(context);
       const { result: elapsedMs, throttling } = await withCpuLimit(
