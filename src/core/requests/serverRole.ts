@@ -25,8 +25,11 @@ export interface LeaderRole {
   readonly readBarrier: ReadBarrier;
   /** Whether this leader announces session moves, so that its connections may outlive its role. */
   readonly keepsConnections?: boolean;
-  /** Called when a global session starts resuming, before the read barrier that confirms it is requested. */
-  readonly onSessionMove?: (sessionId: bigint) => void;
+  /**
+   * Called when a global session starts resuming, before the read barrier that confirms it is requested.
+   * Returns the number of moves in this epoch so far.
+   */
+  readonly onSessionMove?: (sessionId: bigint) => number;
 }
 
 /**

@@ -30,6 +30,8 @@ interface PendingValidation extends ValidationRequest {
   readonly zxid: bigint;
   /** The `ReadBarrier` ticket to wait for, or 0 if no barrier is needed. */
   readonly ticket: number;
+  /** The leader's count of moves up to and including this one, or 0 if no move was announced. */
+  readonly moveCount: number;
   readonly onResult: ValidationCallback;
 }
 
@@ -47,6 +49,8 @@ interface PendingValidation extends ValidationRequest {
  * DIFFERS: Apache ZooKeeper responds immediately from its session tracker.
  */
 export class SessionValidator {
+  /** The count of moves up to the last one that a quorum has confirmed. No client has seen a later move. */
+  confirmedMoveCount = 0;
   readonly #server: CoreContext;
   readonly #commitBarriers: CommitBarriers;
   /** Null on a standalone server. */
@@ -94,16 +98,26 @@ export class SessionValidator {
     for (const proposal of this.#getOutstandingProposals())
       if (proposal.clientId === sessionId) zxid = proposal.zxid;
     let wasLive = false;
+    let moveCount = 0;
     // A local session cannot move to another server.
     if (session !== undefined && !session.closing && (!isLocal || owner === this.#server)) {
       session.timeoutMs = timeoutMs;
       wasLive = sessions.touch(session, clock.monotonicMs);
       this.#shortenExpiry(session, zxid !== 0n);
-      this.#moveSession(session, owner);
+      moveCount = this.#moveSession(session, owner);
     }
     const ticket = isLocal ? 0 : (this.#readBarrier?.requestTicket() ?? 0);
     if (session === undefined) this.#recordEndedSession(sessionId, ticket);
-    const validation = { ...request, owner, receivedMs: clock.monotonicMs, wasLive, zxid, ticket, onResult };
+    const validation = {
+      ...request,
+      owner,
+      receivedMs: clock.monotonicMs,
+      wasLive,
+      zxid,
+      ticket,
+      moveCount,
+      onResult,
+    };
     if (ticket === 0) return this.#finishValidation(validation);
     this.#barrierWaiters.push(validation);
     if (owner === this.#server) this.#localWaiters.add(validation);
@@ -127,11 +141,12 @@ export class SessionValidator {
   /**
    * Changes the session's owner. As in ZooKeeper, a connection to another server stays open. Closing it would
    * make its client take the session back from a second connection that was opened to end the session.
+   * Returns the leader's count of moves, or 0 if it has not announced this one.
    */
-  #moveSession(session: Session<ClientConnection>, owner: object): void {
+  #moveSession(session: Session<ClientConnection>, owner: object): number {
     const { sessions, role } = this.#server;
     sessions.setOwner(session, owner);
-    if (role.kind === "leader" && !session.local) role.onSessionMove?.(session.id);
+    return role.kind === "leader" && !session.local ? (role.onSessionMove?.(session.id) ?? 0) : 0;
   }
 
   /**
@@ -213,6 +228,7 @@ export class SessionValidator {
   /** Reports the result, or waits for the session's next commit. */
   #finishValidation(validation: PendingValidation): void {
     const { sessionId, owner, canHoldRequests, wasLive, zxid, onResult } = validation;
+    this.confirmedMoveCount = Math.max(this.confirmedMoveCount, validation.moveCount);
     const { sessions, timeouts, lastProcessedZxid } = this.#server;
     const session = sessions.get(sessionId);
     const isValid = wasLive && session?.closing === false;

@@ -82,14 +82,18 @@ export class MoveAnnouncer {
     return encodeMoveSummary({ count: this.moves.count, movedSessionIds });
   }
 
-  /** Announces that a session is resuming. Must be called before the leader asks a quorum to confirm it. */
-  announce(sessionId: bigint): void {
+  /**
+   * Announces that a session is resuming, and returns the new count. Must be called before the leader asks a
+   * quorum to confirm it.
+   */
+  announce(sessionId: bigint): number {
     if (++this.moves.count > this.#maxMoves) this.#requiredCount = Infinity;
     if (this.#requiredCount === Infinity) this.#movedSessionIds.length = 0;
     else this.#movedSessionIds.push(sessionId);
     for (const learner of this.#learners)
       if (learner.phase === "serving" && this.#reportByLearner.has(learner))
         this.#learners.send(learner, PacketType.MOVE, sessionId, null);
+    return this.moves.count;
   }
 
   #isForPreviousEpoch(report: MoveCount | undefined): report is MoveCount {

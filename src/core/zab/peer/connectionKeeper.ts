@@ -40,6 +40,10 @@ export class ConnectionKeeper implements ConnectionRetention {
     const isRetiredLeader =
       server.role.kind === "leader" && (server.writePath.isClosed || server.isSuperseded);
     if (!isRetiredLeader && !isDirty && this.#moves !== null) {
+      // A leader that wakes from a pause announces moves that nobody receives. If it reported them, no other
+      // member could prove that it has seen every move.
+      if (server.role.kind === "leader")
+        this.#moves.count = server.asLeader.sessionValidator.confirmedMoveCount;
       this.#data.suspendedClients = new SuspendedClients(server, this.#clock, contact);
       const { size } = server.clients.connections;
       if (size > 0)

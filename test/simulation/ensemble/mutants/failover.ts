@@ -43,6 +43,11 @@ export const failoverMutants: Mutants = {
     " || session.owner !== this.server",
     "",
   ),
+  "general: a former leader omits a confirmed move from its report": replace(
+    keeperFile,
+    "sessionValidator.confirmedMoveCount;",
+    "sessionValidator.confirmedMoveCount >> 1;",
+  ),
   "general: a former leader keeps the connection of a session that it is expiring": replace(
     suspendedClientsFile,
     "session.closing || ",

@@ -1,5 +1,6 @@
 import { JuteReader } from "../../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
+import { decodeMoveReport, type MoveReport } from "../../../../../protocol/records/extensions.ts";
 import { AckEpoch, PacketType, packetTypeName } from "../../../../../protocol/records/quorum.ts";
 import { getCounter, getEpoch, makeZxid } from "../../../../../protocol/zxidAndHex.ts";
 import type { History } from "../history.ts";
@@ -57,9 +58,10 @@ export class ConnectionOracle {
       this.#previousAcceptedEpoch = learner.durable.readEpoch("acceptedEpoch");
       if (getEpoch(zxid) !== this.#previousAcceptedEpoch)
         learner.report(`reported accepted epoch ${getEpoch(zxid)}, but has ${this.#previousAcceptedEpoch}`);
-    } else if (type === PacketType.ACKEPOCH && data !== null)
+    } else if (type === PacketType.ACKEPOCH && data !== null) {
       this.#checkAckEpoch(AckEpoch.decode(data).currentEpoch, zxid);
-    else if (type === PacketType.ACK && getCounter(zxid) === 0) this.#checkNewLeaderAck();
+      this.#checkMoveReport(decodeMoveReport(data));
+    } else if (type === PacketType.ACK && getCounter(zxid) === 0) this.#checkNewLeaderAck();
     else if (type === PacketType.ACK) this.#checkAck(zxid);
     else if (type === PacketType.LEASE || type === PacketType.REVALIDATE) this.#onRequest(type);
     else if (
@@ -110,6 +112,15 @@ export class ConnectionOracle {
   }
 
   // ---- the learner's packets ----
+
+  /** A former leader can be the only member of the new quorum that has seen a move. */
+  #checkMoveReport(report: MoveReport | null): void {
+    if (report === null) return;
+    const { learner } = this.#endpoints;
+    const resumeCount = learner.resumeCountByEpoch.get(report.epoch) ?? 0;
+    if (report.count < resumeCount)
+      learner.report(`reported ${report.count} moves in epoch ${report.epoch}, but confirmed ${resumeCount}`);
+  }
 
   #checkAckEpoch(currentEpoch: number, zxid: bigint): void {
     const { learner, hasAbstained } = this.#endpoints;

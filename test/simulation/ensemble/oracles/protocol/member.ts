@@ -29,6 +29,8 @@ export class Member {
   readonly history: History;
   readonly durable: DurableState;
   readonly isCurrentRelease: boolean;
+  /** How many global sessions this process has let resume in each epoch that it has led. */
+  readonly resumeCountByEpoch = new Map<number, number>();
   readonly #faultModel: FaultModel;
 
   constructor(process: SimulatedProcess, cluster: Cluster, history: History, faultModel: FaultModel) {

@@ -1,3 +1,4 @@
+import { getEpoch } from "../../../../../protocol/zxidAndHex.ts";
 import type { ZooKeeperServer } from "../../../../../src/core/requests/zooKeeperServer.ts";
 import { toHex } from "../reporter.ts";
 import type { Member } from "./member.ts";
@@ -14,6 +15,7 @@ export function checkResumeDecisions(
 ): void {
   const { liveSessions, closedSessions } = member.history;
   const { sessionValidator } = server.asLeader;
+  const epoch = server.role.kind === "leader" ? getEpoch(server.role.epochZxid) : 0;
   const validate = sessionValidator.validate.bind(sessionValidator);
   sessionValidator.validate = (request, owner, onResult) => {
     const { sessionId, canHoldRequests } = request;
@@ -51,6 +53,8 @@ export function checkResumeDecisions(
         );
       if (isValid && wasClosed && closedSessions.has(sessionId))
         member.reportDataLoss(`resumed session ${toHex(sessionId)} after its close was committed`);
+      if (isValid && !wasLocal)
+        member.resumeCountByEpoch.set(epoch, (member.resumeCountByEpoch.get(epoch) ?? 0) + 1);
       const problem = findProblem(isValid, barrierZxid);
       if (problem !== null)
         member.report(`${isValid ? "resumed" : "rejected"} session ${toHex(sessionId)} ${problem}`);
