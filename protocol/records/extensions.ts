@@ -82,7 +82,8 @@ export const canHoldRequestsZxid = 0n;
 // These let a new leader prove that a learner knows of every session that resumed under the previous leader.
 // See docs/design/failover.md#session-moves.
 
-const ackEpochBytes = 17;
+/** The size of a report from Zabra 0.2.0, which lacks `wasLeader`. */
+const minAckEpochBytes = 17;
 
 /** How many moves a member has seen in the epoch in which it last served clients. */
 export interface MoveCount {
@@ -95,6 +96,8 @@ export interface MoveCount {
 export interface MoveReport extends MoveCount {
   /** Whether connections are waiting for the next role. A snapshot would disconnect them. */
   readonly hasSuspendedClients: boolean;
+  /** Whether the learner has led that epoch, and thus knows even the moves that its count omits. */
+  readonly wasLeader: boolean;
 }
 
 /** The data of UPTODATE for a learner that has reported a `MoveCount`. */
@@ -107,20 +110,23 @@ export interface MoveSummary {
 
 /** Encodes ACKEPOCH data. ZooKeeper and Zabra 0.1.0 read only `currentEpoch`. */
 export function encodeAckEpoch(currentEpoch: number, report: MoveReport): Uint8Array {
-  const writer = new JuteWriter(ackEpochBytes);
+  const writer = new JuteWriter(minAckEpochBytes + 1);
   writer.writeInt(currentEpoch);
   writer.writeInt(report.epoch);
   writer.writeLong(BigInt(report.count));
   writer.writeBoolean(report.hasSuspendedClients);
+  writer.writeBoolean(report.wasLeader);
   return writer.view();
 }
 
 /** Returns null if the ACKEPOCH data has no report. */
 export function decodeMoveReport(data: Uint8Array): MoveReport | null {
-  if (data.length < ackEpochBytes) return null;
+  if (data.length < minAckEpochBytes) return null;
   const reader = new JuteReader(data, 4);
   const epoch = reader.readInt();
-  return { epoch, count: Number(reader.readLong()), hasSuspendedClients: reader.readBoolean() };
+  const count = Number(reader.readLong());
+  const hasSuspendedClients = reader.readBoolean();
+  return { epoch, count, hasSuspendedClients, wasLeader: reader.remaining > 0 && reader.readBoolean() };
 }
 
 export function encodeMoveSummary({ count, movedSessionIds }: MoveSummary): Uint8Array {

@@ -31,11 +31,16 @@ describe("Zabra's extensions of the quorum protocol", () => {
   });
 
   it("appends the move report to ZooKeeper's ACKEPOCH data", () => {
-    const report = { epoch: 6, count: 3, hasSuspendedClients: true };
-    const hex = "00000007 00000006 0000000000000003 01";
+    const report = { epoch: 6, count: 3, hasSuspendedClients: true, wasLeader: true };
+    const hex = "00000007 00000006 0000000000000003 01 01";
     expect(Uint8Array.from(encodeAckEpoch(7, report))).to.deep.equal(fromHex(hex));
     expect(decodeMoveReport(fromHex(`${hex} 99`))).to.deep.equal(report);
     expect(decodeMoveReport(fromHex("00000007"))).to.equal(null);
+  });
+
+  it("reads the move report of Zabra 0.2.0", () => {
+    const report = { epoch: 6, count: 3, hasSuspendedClients: true, wasLeader: false };
+    expect(decodeMoveReport(fromHex("00000007 00000006 0000000000000003 01"))).to.deep.equal(report);
   });
 
   it("encodes and decodes the move summary, which ZooKeeper's UPTODATE lacks", () => {

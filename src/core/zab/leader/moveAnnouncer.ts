@@ -17,7 +17,7 @@ export class MoveAnnouncer {
   /** This leader's own count, once it is established. */
   moves: MoveCount = { epoch: 0, count: 0 };
   readonly #sid: bigint;
-  readonly #ownReport: MoveCount;
+  readonly #ownReport: MoveReport;
   readonly #previousEpoch: number;
   readonly #maxMoves: number;
   readonly #learners: LearnerConnections;
@@ -28,7 +28,7 @@ export class MoveAnnouncer {
 
   constructor(
     options: { readonly sid: bigint; readonly currentEpoch: number; readonly maxJuteLength?: number },
-    ownReport: MoveCount,
+    ownReport: MoveReport,
     learners: LearnerConnections,
   ) {
     this.#sid = options.sid;
@@ -100,7 +100,8 @@ export class MoveAnnouncer {
     return report !== undefined && report.epoch !== 0 && report.epoch === this.#previousEpoch;
   }
 
-  #hasSeenAllMoves(report: MoveCount): boolean {
-    return this.#isForPreviousEpoch(report) && report.count >= this.#requiredCount;
+  #hasSeenAllMoves(report: MoveReport): boolean {
+    if (!this.#isForPreviousEpoch(report) || this.#requiredCount === Infinity) return false;
+    return report.wasLeader || report.count >= this.#requiredCount;
   }
 }

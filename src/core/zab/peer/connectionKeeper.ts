@@ -18,6 +18,7 @@ export class ConnectionKeeper implements ConnectionRetention {
   readonly #report: (message: string) => void;
   /** The moves of the last role that served clients. Null if its leader announced none. */
   #moves: MoveCount | null = null;
+  #wasLeader = false;
 
   constructor(data: PeerData, clock: Clock, canLeaderServe: boolean, report: (message: string) => void) {
     this.#report = report;
@@ -71,11 +72,13 @@ export class ConnectionKeeper implements ConnectionRetention {
     return {
       ...moves,
       hasSuspendedClients: (this.#data.suspendedClients?.clients.connections.size ?? 0) > 0,
+      wasLeader: this.#wasLeader,
     };
   }
 
   prepareRole(moves: MoveCount | null, summary: MoveSummary | null, isLeader: boolean): void {
     this.#moves = moves;
+    this.#wasLeader = isLeader;
     const movedSessionIds = summary?.movedSessionIds ?? null;
     if (movedSessionIds === null) return this.#data.dropSuspendedClients("no_proof");
     if (isLeader && !this.#canLeaderServe) return this.#data.dropSuspendedClients("leader_role");

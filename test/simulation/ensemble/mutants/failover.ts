@@ -16,8 +16,8 @@ export const failoverMutants: Mutants = {
   ),
   "general: a member keeps connections although it has missed a session move": replace(
     "zab/leader/moveAnnouncer.ts",
-    " && report.count >= this.#requiredCount",
-    "",
+    "report.wasLeader || report.count >= this.#requiredCount",
+    "true",
   ),
   "general: a kept connection receives output before the new leader is established": {
     patches: [

@@ -92,7 +92,7 @@ export class LeaderFixture {
     let closeReason: string | null = null;
     return {
       retention: {
-        reportMoves: () => ({ epoch: 0, count: 0, hasSuspendedClients: false }),
+        reportMoves: () => ({ epoch: 0, count: 0, hasSuspendedClients: false, wasLeader: false }),
         prepareRole: () => undefined,
         resumeClients: () => undefined,
         onMove: () => undefined,

@@ -115,7 +115,7 @@ describe("LearnerSyncer", () => {
       commitWrites(600);
       const learner = startSync(
         epochZxid + 2n,
-        encodeAckEpoch(0, { epoch: 0, count: 0, hasSuspendedClients }),
+        encodeAckEpoch(0, { epoch: 0, count: 0, hasSuspendedClients, wasLeader: false }),
       );
       fixture.completeDiskOps();
       expect(fixture.takePacketSummaries(learner)[0]).to.match(new RegExp(`^${kind} `));

@@ -49,6 +49,7 @@ describe("ConnectionKeeper", () => {
         epoch: 2,
         count: 1,
         hasSuspendedClients: clientCount > 0,
+        wasLeader: false,
       });
     });
 
