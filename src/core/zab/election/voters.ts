@@ -68,6 +68,8 @@ class ConnectionFacts {
 
 /** When the first and the last of a voter's uninterrupted pre-votes arrived. */
 export interface PreVoteSeries {
+  /** Whether the voter was still following when it sent the last one. */
+  readonly isFollowing: boolean;
   readonly firstMs: number;
   readonly lastMs: number;
 }

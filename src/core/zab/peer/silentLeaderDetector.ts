@@ -100,7 +100,8 @@ export class SilentLeaderDetector {
     if (!config.committed.votingMembers.has(sid)) return;
     const { leader, learner } = role;
     const nowMs = clock.monotonicMs;
-    if (leader !== null) voters.update(sid).process.preVotes = { firstMs: nowMs, lastMs: nowMs };
+    const latest = { lastMs: nowMs, isFollowing: preVote.state === PeerState.FOLLOWING };
+    if (leader !== null) voters.update(sid).process.preVotes = { firstMs: nowMs, ...latest };
     if (learner === null) return;
     const isLeading = preVote.state === PeerState.LEADING && preVote.peerEpoch === BigInt(learner.epoch);
     if (isLeading && sid === this.#deps.election.currentVote.leader) {
@@ -108,11 +109,21 @@ export class SilentLeaderDetector {
       return;
     }
     const firstMs = this.#getRecentPreVotes(sid, learner)?.firstMs ?? nowMs;
-    voters.update(sid).process.preVotes = { firstMs, lastMs: nowMs };
+    voters.update(sid).process.preVotes = { firstMs, ...latest };
     // A later epoch shows that a quorum has already replaced the leader.
     if (preVote.peerEpoch > learner.epoch && this.#getPreVoteCount(learner) >= preVotesUntilTimeout)
       this.#leave(learner, `server ${sid} has a newer leader`);
     else this.#leaveIfQuorumAgrees(learner);
+  }
+
+  /**
+   * Called for a LOOKING vote. If its sender has just agreed as a follower, it has left the leader and needs an
+   * election. It would have to disconnect its clients if the leader recovered first, and kept this server.
+   */
+  onVoterLooking(sid: bigint): void {
+    const { learner } = this.#deps.role;
+    if (learner === null || this.#getPreVoteCount(learner) === 0) return;
+    if (this.#getRecentPreVotes(sid, learner)?.isFollowing === true) this.#leaveWithQuorum(learner, sid);
   }
 
   /**
@@ -235,13 +246,18 @@ export class SilentLeaderDetector {
   }
 
   #leaveIfQuorumAgrees(learner: Learner): void {
-    if (this.#getPreVoteCount(learner) < preVotesUntilTimeout) return;
+    if (this.#getPreVoteCount(learner) >= preVotesUntilTimeout) this.#leaveWithQuorum(learner, null);
+  }
+
+  /** @param lookingSid A voter that has already left, so that its agreement need not last. */
+  #leaveWithQuorum(learner: Learner, lookingSid: bigint | null): void {
     const { options, config } = this.#deps;
     const { committed } = config;
     // Pre-votes that arrive all at once were held up by the network, and so perhaps was the leader.
     const minDurationMs = this.#getTimeoutMs(learner) / 3;
     const sids = [...committed.votingMembers].filter((sid) => {
       if (sid === options.sid) return !this.#isProbingDisk;
+      if (sid === lookingSid) return true;
       const series = this.#getRecentPreVotes(sid, learner);
       return series !== null && series.lastMs - series.firstMs >= minDurationMs;
     });
