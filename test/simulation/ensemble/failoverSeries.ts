@@ -1,7 +1,7 @@
 // A connection survives an election only with suitable settings and in a healthy ensemble, which overlapping
 // faults rarely leave. Half of the seeds therefore also run a series of separate failovers in a new ensemble.
 import { SeededRandom } from "../random.ts";
-import type { SimulationOptions } from "./simulation.ts";
+import type { SettingOverrides } from "./settingSampler.ts";
 
 export const seriesViolationPrefix = "failover series: ";
 const seriesLength = 12;
@@ -24,16 +24,23 @@ const defaultedSettings = [
   "bounds",
 ];
 
-/** Returns the options for the series that precedes a run, or null if its seed has none. */
+interface FailoverSeries {
+  readonly seed: number;
+  readonly servers: number;
+  readonly settings: SettingOverrides;
+  readonly faultKinds: readonly string[];
+}
+
+/** Returns the series that precedes a run, or null if its seed has none. */
 export function planFailoverSeries(
-  options: SimulationOptions,
+  options: { readonly seed: number; readonly settings?: SettingOverrides },
   serverCount: number,
-): SimulationOptions | null {
+): FailoverSeries | null {
   if (options.seed % 2 === 0) return null;
   const seed = Math.imul(options.seed, 0x9e3779b1) >>> 1;
   const random = new SeededRandom(seed);
   const pick = (names: readonly string[]): string => names[random.nextInt(names.length)];
-  const faultSeries = [...Array.from({ length: seriesLength }, () => pick(seriesFaults)), pick(finalFaults)];
+  const faultKinds = [...Array.from({ length: seriesLength }, () => pick(seriesFaults)), pick(finalFaults)];
   const settings = {
     ...Object.fromEntries(defaultedSettings.map((name) => [name, null])),
     maxSessionTimeoutTicks: 8,
@@ -43,5 +50,5 @@ export function planFailoverSeries(
     ...options.settings,
   };
   const servers = Math.max(3, serverCount);
-  return { ...options, seed, servers, settings, faultKinds: faultSeries, isSeries: true };
+  return { seed, servers, settings, faultKinds };
 }

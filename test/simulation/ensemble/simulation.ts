@@ -303,8 +303,9 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   async #runFailoverSeries(): Promise<void> {
     const { faultKinds = [], hasFailoverSeries = faultKinds.length === 0 } = this.#options;
-    const options = hasFailoverSeries ? planFailoverSeries(this.#options, this.sids.length) : null;
-    if (options === null) return;
+    const series = hasFailoverSeries ? planFailoverSeries(this.#options, this.sids.length) : null;
+    if (series === null) return;
+    const options = { ...this.#options, ...series, isSeries: true };
     const { violations, caseCounts, trace, digest } = await new EnsembleSimulation(options).run();
     this.#hash.update(digest);
     for (const [name, count] of caseCounts) this.#caseCounts.set(`${name} in a failover series`, count);
