@@ -17,8 +17,8 @@ import type { PeerRole } from "./peerRole.ts";
 const preVotesUntilTimeout = 3;
 
 /**
- * How long a voter's agreement lasts, as a fraction of the timeout. A voter repeats its pre-vote after a quarter
- * of the timeout, but only after half of it if the leader has answered.
+ * How long a voter's agreement lasts, as a fraction of the timeout. A voter repeats its pre-vote after a
+ * quarter of the timeout, but only after half of it if the leader has answered.
  */
 const maxPreVoteGapRatio = 3 / 8;
 
@@ -117,8 +117,8 @@ export class SilentLeaderDetector {
   }
 
   /**
-   * Called for a LOOKING vote. If its sender has just agreed as a follower, it has left the leader and needs an
-   * election. It would have to disconnect its clients if the leader recovered first, and kept this server.
+   * Called for a LOOKING vote. If its sender has just agreed as a follower, it has left the leader and needs
+   * an election. It would have to disconnect its clients if the leader recovered and kept this server.
    */
   onVoterLooking(sid: bigint): void {
     const { learner } = this.#deps.role;
