@@ -123,7 +123,7 @@ export class SilentLeaderDetector {
   onVoterLooking(sid: bigint): void {
     const { learner } = this.#deps.role;
     if (learner === null || this.#getPreVoteCount(learner) === 0) return;
-    if (this.#getRecentPreVotes(sid, learner)?.isFollowing === true) this.#leaveWithQuorum(learner, sid);
+    if (this.#getRecentPreVotes(sid, learner)?.isFollowing === true) this.#leaveWithQuorum(learner, 0);
   }
 
   /**
@@ -234,7 +234,8 @@ export class SilentLeaderDetector {
     const { election, role } = this.#deps;
     const { state, currentVote } = election;
     const { learner } = role;
-    if (state === PeerState.LOOKING && leader !== this.#abandonedLeaderSid) this.#recordEarlyElection(0);
+    if (state === PeerState.LOOKING && leader !== this.#abandonedLeaderSid)
+      this.#recordEarlyElection(this.#deps.clock.monotonicMs - this.#deps.options.leaderTimeoutMs);
     const hasSameLeader =
       state !== PeerState.LOOKING && currentVote.leader === leader && currentVote.peerEpoch <= peerEpoch;
     if (
@@ -246,18 +247,17 @@ export class SilentLeaderDetector {
   }
 
   #leaveIfQuorumAgrees(learner: Learner): void {
-    if (this.#getPreVoteCount(learner) >= preVotesUntilTimeout) this.#leaveWithQuorum(learner, null);
+    if (this.#getPreVoteCount(learner) < preVotesUntilTimeout) return;
+    // Pre-votes that arrive all at once were held up by the network, and so perhaps was the leader.
+    this.#leaveWithQuorum(learner, this.#getTimeoutMs(learner) / 3);
   }
 
-  /** @param lookingSid A voter that has already left, so that its agreement need not last. */
-  #leaveWithQuorum(learner: Learner, lookingSid: bigint | null): void {
+  /** @param minDurationMs How long another voter must have agreed. */
+  #leaveWithQuorum(learner: Learner, minDurationMs: number): void {
     const { options, config } = this.#deps;
     const { committed } = config;
-    // Pre-votes that arrive all at once were held up by the network, and so perhaps was the leader.
-    const minDurationMs = this.#getTimeoutMs(learner) / 3;
     const sids = [...committed.votingMembers].filter((sid) => {
       if (sid === options.sid) return !this.#isProbingDisk;
-      if (sid === lookingSid) return true;
       const series = this.#getRecentPreVotes(sid, learner);
       return series !== null && series.lastMs - series.firstMs >= minDurationMs;
     });
@@ -266,18 +266,18 @@ export class SilentLeaderDetector {
   }
 
   #leave(learner: Learner, evidence: string): void {
-    this.#recordEarlyElection(this.#silence.delaySteps);
+    const { backoff, config, clock, options } = this.#deps;
+    const timeoutMs = options.leaderTimeoutMs * (1 + this.#silence.delaySteps / 4);
+    this.#recordEarlyElection(Math.max(clock.monotonicMs - timeoutMs, learner.silentSinceMs));
     this.#abandonedLeaderSid = learner.master.sid;
-    const { backoff, config } = this.#deps;
     // An observer leaves only after the voters, so a backoff would only make it late.
     if (config.isParticipant) backoff.onLeaderLeft(learner.master.sid, learner.silentSinceMs);
     const silentMs = Math.round(learner.idleMs);
     learner.fail(`the leader is silent for ${silentMs} ms (zabra.leaderTimeoutMs), and ${evidence}`);
   }
 
-  #recordEarlyElection(delaySteps: number): void {
-    const { syncLimit, tickTimeMs, leaderTimeoutMs } = this.#deps.options;
-    const silentSinceMs = this.#deps.clock.monotonicMs - leaderTimeoutMs * (1 + delaySteps / 4);
+  #recordEarlyElection(silentSinceMs: number): void {
+    const { syncLimit, tickTimeMs } = this.#deps.options;
     this.#formerEpochEndMs = silentSinceMs + syncLimit * tickTimeMs;
     const { voters } = this.#deps;
     for (const sid of voters.sids) voters.update(sid).process.hasStopped = false;
