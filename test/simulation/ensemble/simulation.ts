@@ -336,7 +336,8 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
         if (session.state === "connected" && session.pendingCount === 0) sessions.delete(session);
       return sessions.size === 0;
     };
-    await this.#runUntil(isServed, this.#recoveryTimeoutMs);
+    // go-zookeeper waits almost seven session timeouts for a server that has failed during the handshake.
+    await this.#runUntil(isServed, this.#recoveryTimeoutMs + 7 * this.settings.server.maxSessionTimeoutMs);
     const names = Array.from(sessions, ({ name }) => name).join(", ");
     if (!isServed()) this.reportDataLoss(`clients [${names}] were not served after the fault`);
   }
