@@ -555,6 +555,9 @@ export class ClientSession {
         this.#isFreshReplyRequired(request),
       );
       if (violation !== null) return this.#handleInvalidReply(violation);
+    } else if (err === ErrorCode.QUOTAEXCEEDED && zxid > this.#lastZxid) {
+      // The client would restore its watches from this zxid, and miss the changes before it.
+      return this.#handleInvalidReply(`was advanced to zxid ${toHex(zxid)} by a rejected setWatches`);
     }
     if (zxid > 0n) this.#lastZxid = zxid;
     if (onReply === null) {

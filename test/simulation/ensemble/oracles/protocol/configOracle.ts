@@ -1,7 +1,8 @@
 import { JuteReader } from "../../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import { ActivateInfo, PacketType } from "../../../../../protocol/records/quorum.ts";
-import { getCounter } from "../../../../../protocol/zxidAndHex.ts";
+import { getCounter, getEpoch } from "../../../../../protocol/zxidAndHex.ts";
+import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 import { toHex } from "../reporter.ts";
 import type { Member } from "./member.ts";
 
@@ -31,6 +32,7 @@ export class ConfigOracle {
     if (type === PacketType.COMMIT && this.#hasHandedOver)
       master.report(`committed ${toHex(zxid)} after it had designated another leader`);
     if (!this.#hasNewLeader || data === null || !master.cluster.settings.peer.reconfigEnabled) return;
+    if (type === PacketType.NEWLEADER) this.#checkNewLeaderConfig(getEpoch(zxid), data);
     if (type === PacketType.PROPOSAL && new JuteReader(data, txnTypeOffset).readInt() === OpCode.reconfig) {
       this.#proposedZxid = zxid;
       if (!hasStored(master, zxid)) master.report(`proposed configuration ${toHex(zxid)} before storing it`);
@@ -49,6 +51,15 @@ export class ConfigOracle {
     this.#proposedZxid = null;
     if (!hasStored(this.#learner, proposedZxid))
       this.#learner.report(`acknowledged configuration ${toHex(proposedZxid)} before storing it`);
+  }
+
+  /** The learner activates this configuration on UPTODATE, which does not wait for a pending proposal. */
+  #checkNewLeaderConfig(epoch: number, data: Uint8Array): void {
+    const master = this.#master;
+    const { version } = QuorumConfig.fromText(Buffer.from(data).toString());
+    const isFromProposal = getEpoch(version) === epoch && getCounter(version) > 0;
+    if (isFromProposal && master.configs[0].version < version)
+      master.reportDataLoss(`sent uncommitted configuration ${toHex(version)} in NEWLEADER`);
   }
 }
 
