@@ -5,8 +5,8 @@ import { Xid } from "../protocol/flags.ts";
 import { JuteWriter } from "../protocol/jute/writer.ts";
 import { ConnectRequest } from "../protocol/records/client.ts";
 import type { Address, LoadRequest } from "../src/cli/bench/loadClient.ts";
-import { writeDirectly } from "../src/node/directSocketIo.ts";
 import { getFileDescriptor } from "../src/node/runtimeInternals.ts";
+import { tryWrite } from "../src/node/socketOutput.ts";
 
 const readBuffer = Buffer.allocUnsafeSlow(256 * 1024);
 const retainedBytes = 256;
@@ -65,8 +65,8 @@ export class StreamingClient {
   }
 
   #send(frame: Uint8Array): Promise<Buffer> {
-    if (this.#fd === null) this.#socket.write(frame);
-    else writeDirectly(this.#socket, this.#fd, frame);
+    const sentBytes = this.#fd === null ? 0 : tryWrite(this.#socket, this.#fd, frame);
+    if (sentBytes < frame.length) this.#socket.write(frame.subarray(sentBytes));
     return new Promise((resolve) => (this.#resolve = resolve));
   }
 

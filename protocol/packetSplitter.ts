@@ -4,7 +4,7 @@ import { PacketType } from "./records/quorum.ts";
 /** Receives the packets produced by a `PacketSplitter`. */
 export interface PacketListener {
   /**
-   * Receives one complete QuorumPacket in `bytes[start, end)`, which is valid only during the call.
+   * Receives one complete QuorumPacket in `bytes[start, end)`. The splitter never overwrites `bytes`.
    * `bytes[end, inputEnd)` holds the input received after the packet.
    */
   onPacket(bytes: Uint8Array, start: number, end: number, inputEnd: number): void;
@@ -79,13 +79,21 @@ export class PacketSplitter {
   }
 
   /** Consumes the next chunk of the stream and delivers any packets that it completes. */
-  push(chunk: Uint8Array): void {
-    for (let offset = 0; offset < chunk.length && !this.#hasEnded;) {
-      if (this.#bufferEnd === 0) offset = this.#splitPackets(chunk, offset, chunk.length);
-      if (offset === chunk.length || this.#hasEnded) return;
-      offset = this.#append(chunk, offset);
+  push(chunk: Uint8Array, start = 0, end = chunk.length): void {
+    for (let offset = start; offset < end && !this.#hasEnded;) {
+      if (this.#bufferEnd === 0) offset = this.#splitPackets(chunk, offset, end);
+      if (offset === end || this.#hasEnded) return;
+      offset = this.#append(chunk, offset, end);
       if (this.#bufferEnd >= this.#requiredBytes) this.#splitBuffer();
     }
+  }
+
+  /**
+   * Returns whether the next `length` bytes only continue a partial packet. The splitter copies such a chunk,
+   * so the caller may overwrite it after `push`.
+   */
+  isPacketPart(length: number): boolean {
+    return this.#bufferEnd > 0 && this.#bufferEnd + length <= this.#requiredBytes;
   }
 
   #splitBuffer(): void {
@@ -192,9 +200,9 @@ export class PacketSplitter {
    * Buffers the input from `start`, but not beyond the buffer of a large packet. Returns the offset of the
    * remaining input.
    */
-  #append(chunk: Uint8Array, start: number): number {
+  #append(chunk: Uint8Array, start: number, chunkEnd: number): number {
     const largeSpace = this.#largeBufferBytes - this.#bufferEnd;
-    const end = largeSpace > 0 ? Math.min(chunk.length, start + largeSpace) : chunk.length;
+    const end = largeSpace > 0 ? Math.min(chunkEnd, start + largeSpace) : chunkEnd;
     const size = this.#bufferEnd + end - start;
     if (size > this.#buffer.length) {
       const newBuffer =

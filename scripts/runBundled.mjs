@@ -17,5 +17,6 @@ await bundleSimulator(join(root, entry), outfile, {
   output: { sourcemap: "inline" },
 });
 process.on("exit", () => process.env.KEEP || rmSync(outfile, { force: true }));
+process.env.ZABRA_TEST_POISON = "1";
 process.setSourceMapsEnabled(true);
 await import(pathToFileURL(outfile).href);

@@ -100,7 +100,7 @@ function captureOutput({ stdout, stderr }) {
 async function runWorker(id) {
   const worker = fork(join(root, "scripts/mochaWorker.mjs"), args, {
     execArgv: ["--import", "tsx"],
-    env: { ...process.env, MOCHA_WORKER_ID: `${id}` },
+    env: { ...process.env, MOCHA_WORKER_ID: `${id}`, ZABRA_TEST_POISON: "1" },
     silent: true,
   });
   const output = captureOutput(worker);

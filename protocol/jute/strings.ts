@@ -1,3 +1,4 @@
+import { isPoisonEnabled, poison } from "../poison.ts";
 import { browserBuffer } from "./browserBytes.ts";
 import { decodeJvmUtf8, encodeCodeUnits } from "./jvmUtf8.ts";
 
@@ -40,7 +41,9 @@ export function allocateBytes(size: number): Bytes {
  * bytes.
  */
 export function allocateUninitialized(size: number): Bytes {
-  return bufferImpl.allocUnsafeSlow(size);
+  const bytes = bufferImpl.allocUnsafeSlow(size);
+  if (isPoisonEnabled) poison(bytes, 0, size);
+  return bytes;
 }
 
 /** Returns a view of the same memory, with Buffer's fast string methods. */

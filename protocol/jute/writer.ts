@@ -1,5 +1,6 @@
 import { copyBytes, copyRange, maxWordwiseCopyBytes } from "../copyBytes.ts";
 import { canShare, minSharedBytes } from "../immutableBytes.ts";
+import { isPoisonEnabled, poison } from "../poison.ts";
 import { isLittleEndian, longScratch, longScratchWords, lowWordIndex, highWordIndex } from "../zxidAndHex.ts";
 import { writeCachedString } from "./stringCache.ts";
 import { allocateUninitialized, encodeString, type Bytes } from "./strings.ts";
@@ -77,6 +78,7 @@ export class JuteWriter {
 
   /** Discards the written bytes but keeps the buffer. */
   clear(): void {
+    if (isPoisonEnabled) poison(this.#bytes, 0, this.length);
     this.length = 0;
     this.sharedBytes = 0;
     this.#sharedValues = null;
@@ -137,9 +139,15 @@ export class JuteWriter {
    */
   detach(capacity = 256): Uint8Array {
     const result = this.sharedBytes === 0 ? this.chunk() : this.copy();
-    this.#setBuffer(capacity === 0 ? emptyBuffer : this.#allocate(capacity));
-    this.clear();
+    this.replaceBuffer(capacity);
     return result;
+  }
+
+  /** Continues with an empty buffer of `capacity` bytes. Existing views keep their contents. */
+  replaceBuffer(capacity: number): void {
+    this.#setBuffer(capacity === 0 ? emptyBuffer : this.#allocate(capacity));
+    this.length = 0;
+    this.clear();
   }
 
   /** Reserves `size` bytes for the caller to fill in through `target`. Returns their start offset. */

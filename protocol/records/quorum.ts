@@ -72,7 +72,7 @@ const AuthInfoList: VectorType<Id> = {
     if (ids === null || reader.position - start > maxCachedIdsBytes) return ids;
     for (const id of ids) Object.freeze(id);
     cachedIds = Object.freeze(ids) as Id[];
-    // `slice` would not copy a Buffer, and the next read from the socket overwrites these bytes.
+    // A caller of this codec may reuse its buffer, and `slice` would not copy a Buffer.
     encodedCachedIds = new Uint8Array(reader.bytes.subarray(start, reader.position));
     return ids;
   },

@@ -2,15 +2,6 @@ import { copyRange } from "../../protocol/copyBytes.ts";
 import { minSharedBytes, shareOrCopy } from "../../protocol/immutableBytes.ts";
 import { allocateUninitialized, type Bytes } from "../../protocol/jute/strings.ts";
 
-/** Copies a Uint8Array or Buffer. Avoids `slice`, which returns a view rather than a copy for a Buffer. */
-export function copyBytes(bytes: Uint8Array): Uint8Array {
-  // Unlike allocating and then calling `set`, this constructor does not zero the memory first. The difference
-  // is measurable when loading a million znodes.
-  return new Uint8Array(bytes);
-}
-
-const blockSizeBytes = 1 << 16;
-
 /**
  * A slab allocator for small, short-lived byte ranges. Many allocations share a block, which is freed once
  * none of them is referenced. Separate buffers would be many times more expensive to allocate and to collect.
@@ -27,9 +18,14 @@ export class Slab {
   /** Number of bytes used in the shared block. Always a multiple of four. */
   #usedBytes = 0;
   readonly #maxSharedBytes: number;
+  readonly #blockBytes: number;
 
-  /** @param maxSharedBytes Allocations larger than this get a dedicated block. */
-  constructor(maxSharedBytes = 4096) {
+  /**
+   * @param maxSharedBytes Allocations larger than this get a dedicated block.
+   * @param blockBytes The size of a shared block.
+   */
+  constructor(maxSharedBytes = 4096, blockBytes = 64 * 1024) {
+    this.#blockBytes = blockBytes;
     this.#maxSharedBytes = maxSharedBytes;
   }
 
@@ -42,7 +38,7 @@ export class Slab {
       return 0;
     }
     if (this.#usedBytes + sizeBytes > this.#sharedBlock.length) {
-      this.#sharedBlock = allocateUninitialized(blockSizeBytes);
+      this.#sharedBlock = allocateUninitialized(this.#blockBytes);
       this.#usedBytes = 0;
     }
     const offset = this.#usedBytes;
@@ -66,10 +62,9 @@ export class Slab {
 const maxRetentionRatio = 64;
 
 /**
- * Returns bytes[start, end) in a form that is safe to retain. The source must never be overwritten. That
- * holds for client input, which `ClientSocket` copies to a slab, but not for the sockets' shared read buffer.
- * Usually returns a view, because copying every range would allocate enough off-heap memory to trigger
- * several full garbage collections per second.
+ * Returns bytes[start, end) in a form that keeps little other memory alive. The source must never be
+ * overwritten, which holds for all input from sockets. Usually returns a view, because copying every range
+ * would allocate enough off-heap memory to trigger several full garbage collections per second.
  */
 export function retainRange(
   bytes: Uint8Array,
@@ -93,8 +88,7 @@ export function copyToSlab(bytes: Uint8Array): Uint8Array {
   return copyRangeToSlab(bytes, 0, bytes.length);
 }
 
-/** Like `copyToSlab`, but for bytes[start, end). */
-export function copyRangeToSlab(bytes: Uint8Array, start: number, end: number): Uint8Array {
+function copyRangeToSlab(bytes: Uint8Array, start: number, end: number): Uint8Array {
   if (end - start >= minSharedBytes) return shareOrCopy(bytes.subarray(start, end));
   const offset = defaultSlab.append(bytes, start, end);
   return new Uint8Array(defaultSlab.buffer, offset, end - start);

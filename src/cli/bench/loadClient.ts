@@ -9,8 +9,9 @@ import type { Codec } from "../../../protocol/jute/schema.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { ConnectRequest, ConnectResponse, Empty } from "../../../protocol/records/client.ts";
-import { enableDirectIo, writeDirectly } from "../../node/directSocketIo.ts";
 import { clearTimeout, monotonicMs, setTimeout } from "../../node/realTime.ts";
+import { enableDirectIo } from "../../node/socketInput.ts";
+import { tryWrite } from "../../node/socketOutput.ts";
 import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 
 /** Upper bound of the histogram, about two minutes. Higher latencies are clamped. */
@@ -114,7 +115,13 @@ export class LoadClient {
       onBadLength: (length) => this.#fail(new Error(`invalid reply length ${length}`)),
     });
     socket.on("data", (chunk: Buffer) => this.#onData(chunk, chunk.length));
-    this.#fd = isSecure ? null : enableDirectIo(socket, (length, buffer) => this.#onData(buffer, length));
+    this.#fd = isSecure
+      ? null
+      : enableDirectIo(socket, {
+          onInput: (bytes, _start, end) => this.#onData(bytes, end),
+          // Replies are only counted.
+          canBorrowInput: () => true,
+        });
     socket.on("error", (error) => this.#fail(error));
     socket.on("close", () => this.#fail(new Error("the server closed the connection")));
   }
@@ -237,8 +244,8 @@ export class LoadClient {
       this.#sendTimesMs[i % outstanding] = this.#nowMs;
     }
     this.#sentCount = endIndex;
-    if (this.#fd === null) this.#socket.write(bytes);
-    else writeDirectly(this.#socket, this.#fd, bytes);
+    const sentBytes = this.#fd === null ? 0 : tryWrite(this.#socket, this.#fd, bytes);
+    if (sentBytes < bytes.length) this.#socket.write(bytes.subarray(sentBytes));
   }
 
   #getXid(index: number): number {

@@ -168,8 +168,7 @@ export class SpooledSocket extends Duplex implements PacketStream {
   }
 
   override _write(chunk: Buffer, _encoding: string, callback: () => void): void {
-    // Copy the chunk, because the caller reuses its buffer.
-    if (this.#socket.writable) this.#socket.write(Buffer.from(chunk));
+    if (this.#socket.writable) this.#socket.write(chunk);
     callback();
   }
 

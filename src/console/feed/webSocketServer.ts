@@ -101,10 +101,7 @@ class WebSocketStream extends Duplex implements ClientStream {
   /** @param chunk Complete frames, each with its length prefix. */
   override _write(chunk: Buffer, _encoding: string, callback: (error?: Error | null) => void): void {
     const socket = this.rawSocket;
-    let isFinished = false;
     const finish = (error?: Error | null): void => {
-      if (isFinished) return;
-      isFinished = true;
       this.#flushedBytes += chunk.length;
       callback(error);
     };
@@ -119,8 +116,6 @@ class WebSocketStream extends Duplex implements ClientStream {
       );
     }
     socket.uncork();
-    // If the kernel has already copied all the data, finish now so the caller can reuse its buffer.
-    if (socket.writableLength === 0 && !socket.destroyed && !("encrypted" in socket)) finish();
   }
 
   override _final(callback: (error?: Error | null) => void): void {

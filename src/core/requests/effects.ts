@@ -25,7 +25,7 @@ export interface Effects {
   unread(connection: ClientConnection, frames: readonly Uint8Array[]): void;
   /**
    * Makes a GSSAPI call for Kerberos authentication. The result is delivered through
-   * `ZooKeeperServer.onGssResult`. The bytes in `step` are only valid for the duration of this call.
+   * `ZooKeeperServer.onGssResult`.
    */
   callGssapi(connection: ClientConnection, step: GssStep): void;
   report(report: LogMessage): void;

@@ -97,10 +97,7 @@ export type ValidationCallback = (isValid: boolean, barrierZxid: bigint) => void
 export interface LeaderLink {
   /** Whether the leader announces session moves, so that this server's connections may outlive its role. */
   readonly keepsConnections?: boolean;
-  /**
-   * Forwards a request. `body` is only valid for the duration of the call. `authIds` is null for internal
-   * requests.
-   */
+  /** Forwards a request. `authIds` is null for internal requests. */
   forwardRequest(
     sessionId: bigint,
     cxid: number,

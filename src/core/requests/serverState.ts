@@ -47,7 +47,7 @@ export interface RecoveredState {
 
 /** Receives the input and output of connections that are waiting for the next role. */
 export interface ClientSuspension {
-  /** Retains a request and pauses its connection. `frame` is only valid for the duration of the call. */
+  /** Retains a request and pauses its connection. */
   holdFrame(connection: ClientConnection, frame: Uint8Array): void;
   /** Called when output has been added to `connection.out`. */
   onOutput(connection: ClientConnection): void;

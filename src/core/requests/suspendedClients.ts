@@ -1,7 +1,6 @@
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { assert } from "../../util/assert.ts";
-import { copyBytes } from "../../util/slabAllocator.ts";
 import type { Clock } from "../clock.ts";
 import {
   DisconnectReason,
@@ -94,7 +93,7 @@ export class SuspendedClients implements ClientSuspension {
 
   holdFrame(connection: ClientConnection, frame: Uint8Array): void {
     assert(!this.#heldFrames.has(connection), "received a frame from a paused connection");
-    this.#heldFrames.set(connection, copyBytes(frame));
+    this.#heldFrames.set(connection, frame);
     this.server.connections.pause(connection);
   }
 

@@ -2,6 +2,7 @@ import { adler32, ChecksumBuffer } from "../../../protocol/checksums.ts";
 import { minSharedBytes } from "../../../protocol/immutableBytes.ts";
 import { allocateUninitialized } from "../../../protocol/jute/strings.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
+import { isPoisonEnabled, poison } from "../../../protocol/poison.ts";
 import { assert } from "../../util/assert.ts";
 import { toError } from "../../util/errorInspection.ts";
 import { formatLogName } from "./fileNames.ts";
@@ -104,6 +105,7 @@ class LogBlock {
   }
 
   clear(): void {
+    if (isPoisonEnabled) poison(this.bytes, 0, this.length);
     const hasLargeValues = this.length >= this.count * minSharedBytes;
     if (this.#out.capacity > (hasLargeValues ? maxRetainedLargeValueBytes : maxRetainedBufferBytes))
       this.#out.detach(initialBufferBytes);

@@ -2,6 +2,7 @@ import { copyToWords, type WordBuffer } from "../../../protocol/copyBytes.ts";
 import { shareOrCopy } from "../../../protocol/immutableBytes.ts";
 import { allocateUninitialized } from "../../../protocol/jute/strings.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
+import { isPoisonEnabled, poison } from "../../../protocol/poison.ts";
 import { assert } from "../../util/assert.ts";
 import { Int32Column } from "./columns.ts";
 
@@ -74,6 +75,7 @@ class SlabBlock implements WordBuffer {
   free(offset: number): void {
     assert(this.liveCount > 0 && offset !== this.firstFreeOffset, "double free of a chunk");
     this.liveCount--;
+    if (isPoisonEnabled) poison(this.bytes, offset, offset + this.chunkBytes);
     this.words[offset >> 2] = this.firstFreeOffset;
     this.firstFreeOffset = offset;
   }

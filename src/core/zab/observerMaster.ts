@@ -98,7 +98,7 @@ export interface ObserverMasterDeps extends Pick<RoleListener, "report"> {
   /** The last zxid applied to the follower's tree. */
   getLastProcessedZxid(): bigint;
   getCommittedConfig(): QuorumConfig;
-  /** Forwards a REQUEST to the leader. The packet's bytes are valid only for the duration of the call. */
+  /** Forwards a REQUEST to the leader. */
   forwardToLeader(packet: QuorumPacket): void;
   /** Called before a sync is forwarded. `onResponse` is called asynchronously when the leader responds. */
   registerSync(onResponse: () => void): void;

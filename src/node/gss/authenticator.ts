@@ -140,8 +140,9 @@ export class GssExchange {
     this.#target = target;
   }
 
-  /** Queues a call. The step's bytes are copied immediately, and `callback` is called asynchronously. */
+  /** Queues a call. `callback` is called asynchronously. */
   step({ call, bytes }: GssStep, callback: (result: GssResult) => void): void {
+    // Posting a view to the worker would clone its whole buffer.
     const commonFields = { exchangeId: this.#id, bytes: new Uint8Array(bytes) };
     const identity = this.#identity;
     const request: GssRequest =

@@ -4,10 +4,10 @@ import { FrameSplitter, type FrameListener } from "../../../protocol/frameSplitt
 import { minSharedBytes } from "../../../protocol/immutableBytes.ts";
 import type { ClientConnection, ConnectionOrigin } from "../../core/requests/clients/clientConnection.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
-import { enableDirectIo, tryWriteParts, writeDirectly, writeParts } from "../../node/directSocketIo.ts";
 import { clearInterval, monotonicMs, setInterval } from "../../node/realTime.ts";
 import { disableWritev, getWriteQueueBytes } from "../../node/runtimeInternals.ts";
-import { Slab } from "../../util/slabAllocator.ts";
+import { enableDirectIo, type InputReceiver } from "../../node/socketInput.ts";
+import { writeOutput, writeParts } from "../../node/socketOutput.ts";
 import { findCommand, type ClientCommand } from "../admin/fourLetter/namesAndWhitelist.ts";
 import type { FlushScheduler } from "../runtime/flushScheduler.ts";
 import { sendChunks } from "./chunkedResponse.ts";
@@ -56,8 +56,9 @@ function writeLastFrameSeparately(socket: Writable, bytes: Uint8Array): void {
 /** Node holds an encrypted copy of the current write, so shared values are written in pieces of this size. */
 const maxTlsPieceBytes = 128 * 1024;
 
-/** Writes output that contains shared values. As above, the last record belongs to the last frame alone. */
-function writeTlsPieces(socket: Writable, parts: readonly Uint8Array[]): void {
+/** Writes output that may contain shared values. The last record belongs to the last frame alone. */
+function writeTlsParts(socket: Writable, parts: readonly Uint8Array[]): void {
+  if (parts.length === 1) return writeLastFrameSeparately(socket, parts[0]);
   const lastPart = parts[parts.length - 1];
   for (const part of [...parts.slice(0, -1), lastPart.subarray(0, -1), lastPart.subarray(-1)])
     for (let offset = 0; offset < part.length; offset += maxTlsPieceBytes)
@@ -116,19 +117,11 @@ const outputHighWaterMarkBytes = 1024 * 1024;
  * The remainder waits until other clients have been served and the log has been written.
  */
 const maxWritesPerIteration = 64;
-/** An output buffer larger than this is released after use. */
-const maxRetainedBufferBytes = 256 * 1024;
 /** How long a closed connection may take to send its last bytes. */
 const lingerMs = 5000;
 /** How often per session timeout the server checks whether a client is reading its backlog. */
 const progressChecksPerTimeout = 10;
 const emptyBuffer = new Uint8Array(0);
-
-/**
- * Holds copies of the input from all sockets, because `ZooKeeperServer` may retain parts of a frame. A batch
- * of pipelined requests gets its own block, which `retainRange` can then reference without another copy.
- */
-const inputSlab = new Slab(1024);
 
 const ownerSymbol = Symbol("client");
 type OwnedStream = ClientStream & { readonly [ownerSymbol]: ClientSocket };
@@ -137,7 +130,7 @@ type OwnedStream = ClientStream & { readonly [ownerSymbol]: ClientSocket };
  * One client's TCP or TLS connection. Splits input into frames and writes output once per event-loop
  * iteration.
  */
-export class ClientSocket implements FrameListener {
+export class ClientSocket implements FrameListener, InputReceiver {
   readonly connection: ClientConnection;
   lastServedMs = -Infinity;
   /**
@@ -185,7 +178,7 @@ export class ClientSocket implements FrameListener {
     const stream: OwnedStream = Object.assign(socket, { [ownerSymbol]: this });
     stream.on("data", listeners.data).on("drain", listeners.drain).on("error", listeners.error);
     stream.on("end", listeners.end).on("close", listeners.close);
-    this.#fd = isSecure ? null : enableDirectIo(stream, listeners.read);
+    this.#fd = isSecure ? null : enableDirectIo(stream, this);
   }
 
   /**
@@ -194,13 +187,7 @@ export class ClientSocket implements FrameListener {
    */
   static readonly #listeners = {
     data(this: OwnedStream, chunk: Uint8Array): void {
-      this[ownerSymbol].#onData(chunk, 0, chunk.length);
-    },
-    read(this: OwnedStream, length: number, buffer: Uint8Array): void {
-      if (length >= minSharedBytes && this[ownerSymbol].#splitter.isLargeFramePart(buffer, length))
-        return this[ownerSymbol].#onData(buffer, 0, length);
-      const start = inputSlab.append(buffer, 0, length);
-      this[ownerSymbol].#onData(inputSlab.block, start, start + length);
+      this[ownerSymbol].onInput(chunk, 0, chunk.length);
     },
     drain(this: OwnedStream): void {
       this[ownerSymbol].#onDrain();
@@ -223,7 +210,11 @@ export class ClientSocket implements FrameListener {
     },
   };
 
-  #onData(bytes: Uint8Array, start: number, end: number): void {
+  canBorrowInput(bytes: Uint8Array, length: number): boolean {
+    return length >= minSharedBytes && this.#splitter.isLargeFramePart(bytes, length);
+  }
+
+  onInput(bytes: Uint8Array, start: number, end: number): void {
     if (this.#isClosing) return;
     // Send a queued notification now, so that the next reply does not wait in the queue for notifications.
     if (this.connection.flushing && !this.#isAwaitingReply) this.flushQueuedOutput(true);
@@ -360,42 +351,17 @@ export class ClientSocket implements FrameListener {
     }
     if (out.length === 0 || this.#socket.destroyed) return;
     if (this.#socket.writableLength > this.#deps.maxOutboundBytes) {
-      out.clear();
-      out.detach(0);
+      out.replaceBuffer(0);
       this.#deps.close(this.connection, "client is not reading its replies");
       return this.destroy();
     }
-    const canReuseBuffer = this.#writeOutput();
-    if (canReuseBuffer && this.isActive && out.capacity <= maxRetainedBufferBytes) out.clear();
-    else out.detach(this.isActive ? Math.min(Math.max(out.length, 512), maxRetainedBufferBytes) : 0);
+    const queue = this.#isSecure ? writeTlsParts : writeParts;
+    this.#directlySentBytes += writeOutput(this.#socket, this.#fd, out, queue, this.isActive);
     const unsentBytes = this.#socket.writableLength;
     if (unsentBytes > outputHighWaterMarkBytes) {
       this.#isPausedByOutput = true;
       if (this.#backloggedSinceMs === 0) this.#backloggedSinceMs = monotonicMs();
     } else if (this.#isPausedByOutput) this.#onDrain();
-  }
-
-  /** Passes the output to the socket. Returns false if the socket may still refer to the output buffer. */
-  #writeOutput(): boolean {
-    const { out } = this.connection;
-    const socket = this.#socket;
-    if (out.sharedBytes > 0) {
-      const sentBytes = this.#fd === null ? 0 : tryWriteParts(socket, this.#fd, out.viewParts());
-      this.#directlySentBytes += sentBytes;
-      if (sentBytes === out.totalBytes) out.clear();
-      else if (this.#isSecure) writeTlsPieces(socket, out.takeParts());
-      else writeParts(socket, out.takeParts(), sentBytes);
-      return true;
-    }
-    if (this.#isSecure) {
-      // A copy in Node's buffer pool is cheaper than a new output buffer for every reply.
-      const isCopied = out.length < Buffer.poolSize >> 1;
-      writeLastFrameSeparately(socket, isCopied ? Buffer.from(out.view()) : out.view());
-      return isCopied;
-    }
-    if (this.#fd === null) socket.write(out.chunk());
-    else this.#directlySentBytes += writeDirectly(socket, this.#fd, out.view());
-    return socket.writableLength === 0;
   }
 
   #onDrain(): void {

@@ -6,8 +6,9 @@ import { JuteReader } from "../../../protocol/jute/reader.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { isSupersededAck, PacketSplitter } from "../../../protocol/packetSplitter.ts";
 import { QuorumPacket } from "../../../protocol/records/quorum.ts";
-import { enableDirectIo, writeParts } from "../../node/directSocketIo.ts";
 import { monotonicMs, setImmediate, setTimeout } from "../../node/realTime.ts";
+import { enableDirectIo, type InputReceiver } from "../../node/socketInput.ts";
+import { writeOutput, writeParts, type QueueOutput } from "../../node/socketOutput.ts";
 import { Fifo } from "../../util/fifo.ts";
 
 /** Maximum number of snapshot bytes buffered before the socket is paused. */
@@ -31,7 +32,7 @@ export class ChunkQueue {
   }
 
   push(bytes: Uint8Array, start: number, end: number): -1 {
-    const chunk = new Uint8Array(bytes.subarray(start, end));
+    const chunk = bytes.subarray(start, end);
     if (this.#pendingRead !== null) {
       const resolveRead = this.#pendingRead;
       this.#pendingRead = null;
@@ -82,7 +83,7 @@ export interface PacketSocketListener {
    * Runs a callback that delivers one or more packets. An exception from the callback is treated as a bug.
    */
   dispatch(callback: () => void): void;
-  /** Called for each packet. The packet's buffers are views that are valid only during the call. */
+  /** Called for each packet. */
   onPacket(packet: QuorumPacket): void;
   /** Called when bytes arrive, even if they do not complete a packet. */
   onData(): void;
@@ -122,14 +123,13 @@ const maxUnsentBytes = 1024 * 1024;
  */
 export const maxWriteBytes = 16 * 1024 * 1024;
 
-/** An output buffer larger than this is released after use. */
-const maxRetainedBufferBytes = 256 * 1024;
-
 const emptyBuffer = new Uint8Array(0);
 
 /** One end of the connection between a learner and its leader. */
-export class PacketSocket {
+export class PacketSocket implements InputReceiver {
   readonly #socket: PacketStream;
+  /** The socket's file descriptor if it uses direct I/O, or null if all I/O goes through the stream. */
+  readonly #fd: number | null;
   #listener: PacketSocketListener;
   readonly #splitter: PacketSplitter;
   readonly #reader: JuteReader;
@@ -150,9 +150,8 @@ export class PacketSocket {
       onBadPacket: (reason) => this.#abort(reason),
     });
     socket.setNoDelay(true);
-    socket.on("data", (chunk: Uint8Array) => this.#onData(chunk));
-    if (!("encrypted" in socket))
-      enableDirectIo(socket, (length, buffer) => this.#onData(buffer.subarray(0, length)));
+    socket.on("data", (chunk: Uint8Array) => this.onInput(chunk, 0, chunk.length));
+    this.#fd = "encrypted" in socket ? null : enableDirectIo(socket, this);
     socket.on("end", () => this.#abort("closed by the peer"));
     socket.on("error", (error) => this.#abort(error.message));
     socket.on("close", () => {
@@ -187,25 +186,19 @@ export class PacketSocket {
   flush(out: JuteWriter): void {
     if (out.totalBytes === 0) return;
     if (this.#socket instanceof Socket) out.shareFromBytes = minSharedBytes;
-    if (this.#isClosed) out.clear();
-    else if (out.totalBytes > maxWriteBytes || this.#pendingParts.length > 0) this.#enqueue(out.takeParts());
-    else if (out.sharedBytes > 0) writeParts(this.#socket, out.takeParts());
-    else this.#socket.write(out.chunk());
-    // Reuse the buffer only once a plaintext socket has sent everything. A TLS socket may still be encrypting
-    // the buffer.
-    const canReuse =
-      out.length === 0 || (this.#socket.writableLength === 0 && !("encrypted" in this.#socket));
-    if (canReuse && out.capacity <= maxRetainedBufferBytes) out.clear();
-    else out.detach(4096);
+    if (this.#isClosed) out.replaceBuffer(0);
+    else if (out.totalBytes > maxWriteBytes || this.#pendingParts.length > 0)
+      writeOutput(this.#socket, null, out, this.#enqueue, true);
+    else writeOutput(this.#socket, this.#fd, out, writeParts, true);
   }
 
-  #enqueue(parts: readonly Uint8Array[]): void {
+  readonly #enqueue: QueueOutput = (_socket, parts) => {
     const wasEmpty = this.#pendingParts.length === 0;
     for (const part of parts)
       for (let start = 0; start < part.length; start += maxUnsentBytes)
         this.#pendingParts.push(part.subarray(start, start + maxUnsentBytes));
     if (wasEmpty) this.#writePendingParts();
-  }
+  };
 
   /** Writes pending output up to a limit. The next drain event continues with the rest. */
   #writePendingParts(limitBytes = maxWriteBytes): void {
@@ -224,7 +217,10 @@ export class PacketSocket {
     else if (!this.#socket.writableNeedDrain) this.#listener.onDrain();
   }
 
-  /** Writes bytes and resolves when the socket can accept more. Rejects if the connection is closed. */
+  /**
+   * Writes bytes that never change, and resolves when the socket can accept more. Rejects if the connection
+   * is closed.
+   */
   async write(bytes: Uint8Array): Promise<void> {
     if (this.#isClosed) throw new Error("the connection is closed");
     this.#writePendingParts(Infinity);
@@ -301,11 +297,15 @@ export class PacketSocket {
     this.#rawQueue?.abort();
   }
 
-  #onData(chunk: Uint8Array): void {
+  canBorrowInput(_bytes: Uint8Array, length: number): boolean {
+    return this.#splitter.isPacketPart(length);
+  }
+
+  onInput(bytes: Uint8Array, start: number, end: number): void {
     if (this.#isClosed) return;
     this.#listener.updateClock();
     this.#listener.onData();
-    this.#listener.dispatch(() => this.#splitter.push(chunk));
+    this.#listener.dispatch(() => this.#splitter.push(bytes, start, end));
     this.updateBackpressure();
   }
 

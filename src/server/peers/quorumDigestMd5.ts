@@ -20,7 +20,6 @@ const magicBytes = 8;
 const maxDigestTokenBytes = 4096;
 
 interface AuthPacketListener {
-  /** Called for each packet. The token is a view that is only valid during the call. */
   onPacket(packet: QuorumAuthPacket): void;
   /**
    * Called if the peer closes the connection, times out, or sends something other than an auth packet.

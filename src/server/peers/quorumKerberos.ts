@@ -204,8 +204,8 @@ export class QuorumKerberos implements PeerAuthenticator {
       socket,
       timeoutMs,
       {
-        onPacket: ({ token: tokenView }) => {
-          const token = new Uint8Array(tokenView ?? emptyToken);
+        onPacket: (packet) => {
+          const token = packet.token ?? emptyToken;
           if (hasStarted || !this.#options.canonicalizeHostNames) {
             hasStarted = true;
             return driver.handleToken(token);

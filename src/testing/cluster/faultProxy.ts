@@ -389,8 +389,7 @@ export class FaultProxy extends Duplex implements ClientStream {
     if (this.isSilenced) return done();
     this.#writeCallback = done;
     this.#responseBatch = [];
-    // Copy the chunk, because the server reuses its buffer.
-    this.#responseFramer.push(Buffer.from(chunk));
+    this.#responseFramer.push(chunk);
     const batch = this.#responseBatch;
     this.#responseBatch = null;
     if (batch.length > 0) this.#sendToClient(batch.length === 1 ? batch[0] : Buffer.concat(batch));

@@ -86,7 +86,6 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
     if (!this.#writePath.admitWrite())
       return this.#dropWrite(connection, largeBytes, "zxids exhausted for this epoch");
     const submission = this.#initSubmission(type, sessionId, authIds, true);
-    submission.isBufferStable = true;
     this.#setSessionErrors(session ?? undefined, sessionError, localError);
     const start = reader.position;
     const proposal = this.#writePath.submit(submission, reader, xid, connection, receivedMs, largeBytes);
@@ -192,7 +191,6 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
     submission.authIds = authIds;
     submission.time = this.#getTxnTime();
     submission.isFromClient = isFromClient;
-    submission.isBufferStable = false;
     return submission;
   }
 

@@ -1,7 +1,6 @@
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { copyBytes, copyToSlab } from "../../../util/slabAllocator.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import type { CoreContext } from "../coreContext.ts";
 import type { LeaderLink } from "../serverRole.ts";
@@ -110,16 +109,12 @@ export class LearnerWriteHandler implements WriteHandler {
     const body = reader.readBytes(reader.remaining);
     const pendingWrite = Proposal.createForwarded(sessionId, cxid, type, connection, receivedMs, largeBytes);
     pendingWrite.xid = xid;
-    if (this.#leader.keepsConnections === true)
-      pendingWrite.retainedRequest = { xid, cxid, body: copyToSlab(body), authIds };
+    if (this.#leader.keepsConnections === true) pendingWrite.retainedRequest = { xid, cxid, body, authIds };
     pendingWrite.localError = this.#localSessionHandler?.upgradeIfNeeded(this, connection, type, body) ?? 0;
     connection.enqueue(pendingWrite);
     this.#server.leases.onRequestWaiting(connection);
     recorder.recordForward(pendingWrite);
-    if (type === OpCode.sync) {
-      const bodyCopy = copyBytes(body);
-      this.syncs.register(() => this.#completeSync(connection, pendingWrite, bodyCopy));
-    }
+    if (type === OpCode.sync) this.syncs.register(() => this.#completeSync(connection, pendingWrite, body));
     // The connection may have closed while this request was waiting in the throttler queue.
     if (connection.stale) this.#server.connections.dropQueued(connection);
     else if (type === OpCode.closeSession) {

@@ -33,6 +33,7 @@ export class RequestDispatcher {
   readonly #writes: WriteHandler;
   readonly #localSessionHandler: LocalSessionHandler | null;
   readonly #auth: AuthHandler;
+  /** Packs the bodies of held requests, each of which would otherwise keep a whole block of input alive. */
   readonly #heldBodySlab = new Slab();
   readonly #heldRequestReader = new JuteReader(new Uint8Array(0));
 

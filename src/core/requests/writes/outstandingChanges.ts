@@ -1,3 +1,4 @@
+import { isPoisonEnabled, poison } from "../../../../protocol/poison.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 import { assert } from "../../../util/assert.ts";
 import { Fifo } from "../../../util/fifo.ts";
@@ -43,6 +44,8 @@ export class StatPool {
 
   free(slot: number): void {
     assert(this.#freeSlots.length < this.#allocatedCount, "double free of a stat slot");
+    if (isPoisonEnabled)
+      poison(this.getBlock(slot).bytes, this.getOffset(slot), this.getOffset(slot) + statStride);
     this.#freeSlots.push(slot);
   }
 

@@ -12,7 +12,7 @@ import {
   SetACLRequest,
   SetDataRequest,
 } from "../../../../protocol/records/client.ts";
-import { copyRangeToSlab, retainRange } from "../../../util/slabAllocator.ts";
+import { retainRange } from "../../../util/slabAllocator.ts";
 import { PrepContext, type PrepResult, type Submission } from "./prepContext.ts";
 import { prepareCloseSession } from "./prepareCloseSession.ts";
 import { prepareMulti, readMultiOps } from "./prepareMulti.ts";
@@ -37,8 +37,8 @@ export class Prep extends PrepContext {
    * be decoded, returns null without consuming a zxid, and the client receives MARSHALLINGERROR.
    */
   prepare(submission: Submission, reader: JuteReader): TxnOp | null {
-    // The transaction references the data and outlives the frame, so the reader must retain or copy the data.
-    reader.keeper = submission.isBufferStable ? retainRange : copyRangeToSlab;
+    // The transaction references the data and outlives the frame.
+    reader.keeper = retainRange;
     try {
       const result = this.#prepareBody(submission, reader);
       return typeof result === "number" ? createErrorOp(result) : result;

@@ -45,11 +45,6 @@ export class Submission {
   time = 0n;
   /** False for internal requests, such as container cleanup and session expiration. */
   isFromClient = false;
-  /**
-   * True if the buffer that holds the body is never overwritten, so the transaction can reference it without
-   * copying.
-   */
-  isBufferStable = false;
   /** The transaction's zxid, assigned by `Prep`. */
   zxid = 0n;
 }

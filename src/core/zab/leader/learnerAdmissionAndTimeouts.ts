@@ -8,7 +8,6 @@ import {
 } from "../../../../protocol/records/quorum.ts";
 import { formatHex, getEpoch } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
-import { copyBytes } from "../../../util/slabAllocator.ts";
 import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
 import type { CommittedLog } from "../../storage/committedLog.ts";
 import { writePacket } from "../packetCodec.ts";
@@ -258,8 +257,8 @@ export class LearnerConnections {
     const existing = this.#learnerBySid.get(sid);
     if (existing !== undefined) {
       learner.transitionTo("waiting", nowMs);
-      const packetCopy = { type, zxid, data: data === null ? null : copyBytes(data), authinfo: null };
-      this.#duplicateConnections.push({ learner, firstPacket: packetCopy, existing, sinceMs: nowMs });
+      const firstPacket = { type, zxid, data, authinfo: null };
+      this.#duplicateConnections.push({ learner, firstPacket, existing, sinceMs: nowMs });
       this.#network.probeLearner(existing);
       return null;
     }

@@ -19,7 +19,6 @@ import {
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { Fifo } from "../../../util/fifo.ts";
-import { copyToSlab } from "../../../util/slabAllocator.ts";
 import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import type { LeaderLink, ValidationRequest } from "../../requests/serverRole.ts";
@@ -157,20 +156,20 @@ export class LearnerBroadcast {
       case PacketType.ECHO:
         return this.#deps.onEcho?.(Number(zxid));
       case PacketType.PROPOSAL:
-        return this.#handleProposal({ zxid, data: copyToSlab(data ?? emptyBytes) });
+        return this.#handleProposal({ zxid, data: data ?? emptyBytes });
       case PacketType.COMMITANDACTIVATE:
         return this.#commitAndActivate(zxid, ActivateInfo.decode(data ?? emptyBytes).designatedLeader);
       case PacketType.INFORMANDACTIVATE: {
         if (this.#isDuplicate(zxid)) return;
         const { designatedLeader, txn } = InformAndActivate.decode(data ?? emptyBytes);
-        this.#handleProposal({ zxid, data: copyToSlab(txn) });
+        this.#handleProposal({ zxid, data: txn });
         return this.#commitAndActivate(zxid, designatedLeader);
       }
       case PacketType.COMMIT:
         return this.#commit(zxid);
       case PacketType.INFORM:
         if (this.#isDuplicate(zxid)) return;
-        this.#handleProposal({ zxid, data: copyToSlab(data ?? emptyBytes) });
+        this.#handleProposal({ zxid, data: data ?? emptyBytes });
         return this.#commit(zxid);
       case PacketType.SYNC:
         return this.#deps.onSyncResponse();

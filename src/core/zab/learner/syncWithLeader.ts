@@ -16,7 +16,6 @@ import {
 } from "../../../../protocol/records/quorum.ts";
 import { formatHex, getCounter, getEpoch, makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
-import { copyToSlab } from "../../../util/slabAllocator.ts";
 import { isNextZxid } from "../../storage/logGapsAndDuplicates.ts";
 import { isMoreRecent, type StateSummary } from "../leader/epochAgreement.ts";
 import { readConfig, readTxnConfig } from "../packetCodec.ts";
@@ -163,8 +162,7 @@ class SyncBuffer {
     if (!isNextZxid(this.#lastZxid, zxid))
       return `proposal ${formatHex(zxid)} does not follow ${formatHex(this.#lastZxid)}`;
     this.#lastZxid = zxid;
-    // Copy the data, because the packet is a view of a reused buffer.
-    this.#txns.push({ zxid, data: copyToSlab(data) });
+    this.#txns.push({ zxid, data });
     return null;
   }
 
@@ -318,8 +316,7 @@ export class LearnerSync {
   handlePacket(packet: QuorumPacket): void {
     if (this.#phase === "finished") return;
     if (!this.#isBusy) return this.#processPacket(packet);
-    const { data } = packet;
-    this.#queuedPackets.push({ ...packet, data: data === null ? null : copyToSlab(data) });
+    this.#queuedPackets.push(packet);
     this.#queuedBytes += estimatePacketBytes(packet);
   }
 

@@ -2,7 +2,6 @@ import type { Notification } from "../../../../protocol/records/election.ts";
 import { PacketType } from "../../../../protocol/records/quorum.ts";
 import { CommittedLog, type CommittedProposal } from "../../../../src/core/storage/committedLog.ts";
 import { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
-import { copyBytes } from "../../../../src/util/slabAllocator.ts";
 import { overrideFileSystem, replaceMethod, type Mutants } from "./mutant.ts";
 
 /** Treats any single server as a quorum. */
@@ -63,8 +62,7 @@ export const reconfigurationMutants: Mutants = {
         if (packet.type !== PacketType.OBSERVERINFO || peer.leader?.server !== null)
           return originalHandler(handler, packet);
         // Defer an observer's packet until the leader is established without that observer.
-        const packetCopy = { ...packet, data: copyBytes(packet.data ?? new Uint8Array(0)) };
-        schedule(() => peer.handleLearnerPacket(handler, packetCopy), 100);
+        schedule(() => peer.handleLearnerPacket(handler, packet), 100);
       });
     },
   },
@@ -125,12 +123,12 @@ export const syncMutants: Mutants = {
       let pendingProposals: CommittedProposal[] | null = null;
       replaceMethod(peer, "handleLeaderPacket", (learner, packet) => {
         const { type, zxid } = packet;
-        const bytes = copyBytes(packet.data ?? new Uint8Array(0));
+        const bytes = packet.data ?? new Uint8Array(0);
         if (type === PacketType.TRUNC) pendingProposals = [];
         if (pendingProposals !== null && type === PacketType.NEWLEADER)
           return schedule(() => {
             pendingProposals = null;
-            originalHandler(learner, { ...packet, data: bytes });
+            originalHandler(learner, packet);
           }, 3000);
         if (type === PacketType.PROPOSAL) pendingProposals?.push({ zxid, data: bytes });
         const committedProposal = type === PacketType.COMMIT ? pendingProposals?.shift() : undefined;

@@ -4,19 +4,30 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs"
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PassThrough } from "node:stream";
+import { PassThrough, type Duplex } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { expect } from "chai";
-import { enableDirectIo, writeDirectly } from "../../../src/node/directSocketIo.ts";
+import { JuteWriter } from "../../../protocol/jute/writer.ts";
+import { isPoisonEnabled } from "../../../protocol/poison.ts";
+import { enableDirectIo } from "../../../src/node/socketInput.ts";
+import { writeOutput, writeParts } from "../../../src/node/socketOutput.ts";
+
+const idleReceiver = { onInput: () => undefined, canBorrowInput: () => false };
+
+function send(socket: Duplex, fd: number | null, bytes: Uint8Array, out = new JuteWriter()): void {
+  out.writeBytes(bytes);
+  writeOutput(socket, fd, out, writeParts, true);
+}
 
 describe("direct socket I/O", () => {
   let client: Socket;
   let accepted: Socket;
-  let received: Buffer[];
+  let received: Uint8Array[];
 
   function enable(): number {
-    const fd = enableDirectIo(accepted, (length, bytes) => {
-      received.push(Buffer.from(bytes.subarray(0, length)));
+    const fd = enableDirectIo(accepted, {
+      onInput: (bytes, start, end) => received.push(bytes.subarray(start, end)),
+      canBorrowInput: () => false,
     });
     if (fd === null) throw new Error(`direct I/O is unavailable on Node ${process.version}`);
     return fd;
@@ -41,7 +52,7 @@ describe("direct socket I/O", () => {
     accepted.destroy();
   });
 
-  it("delivers all input before the end event, across a pause", async () => {
+  it("delivers all input before the end event, across a pause, and never overwrites it", async () => {
     const data = randomBytes(1_000_000);
     accepted.on("data", () => expect.fail("the stream received data"));
     enable();
@@ -59,7 +70,8 @@ describe("direct socket I/O", () => {
   it("keeps the order of the output when the kernel's buffer is full", async () => {
     const fd = enable();
     const chunks = Array.from({ length: 200 }, () => randomBytes(100_000));
-    for (const chunk of chunks) writeDirectly(accepted, fd, chunk);
+    const out = new JuteWriter();
+    for (const chunk of chunks) send(accepted, fd, chunk, out);
     expect(accepted.writableLength).to.be.above(0);
     accepted.end();
     expect((await buffer(client)).equals(Buffer.concat(chunks))).to.equal(true);
@@ -74,7 +86,7 @@ describe("direct socket I/O", () => {
       // The kernel assigns the lowest free descriptor.
       while (!fileFds.includes(fd) && fileFds.length < 500) fileFds.push(openSync(join(dir, "log"), "a"));
       expect(fileFds).to.include(fd);
-      writeDirectly(accepted, fd, Buffer.from("reply"));
+      send(accepted, fd, Buffer.from("reply"));
       expect(readFileSync(join(dir, "log"), "utf8")).to.equal("");
     } finally {
       for (const fileFd of fileFds) closeSync(fileFd);
@@ -87,16 +99,44 @@ describe("direct socket I/O", () => {
     accepted.pause();
     await once(client.resetAndDestroy(), "close");
     const failure = once(accepted, "error");
-    writeDirectly(accepted, fd, Buffer.from("reply"));
+    send(accepted, fd, Buffer.from("reply"));
     expect((await failure)[0].code).to.be.oneOf(["EPIPE", "ECONNRESET"]);
   });
 
   it("is not enabled for a socket with unread input", () => {
     accepted.unshift(Buffer.from("a"));
-    expect(enableDirectIo(accepted, () => undefined)).to.equal(null);
+    expect(enableDirectIo(accepted, idleReceiver)).to.equal(null);
   });
 
   it("is not enabled for a stream without a file descriptor", () => {
-    expect(enableDirectIo(new PassThrough(), () => undefined)).to.equal(null);
+    expect(enableDirectIo(new PassThrough(), idleReceiver)).to.equal(null);
+  });
+});
+
+describe("writeOutput", () => {
+  for (const size of [100, 100_000, 1_000_000])
+    it(`lets a stream keep ${size} bytes after it has completed the write`, () => {
+      const chunks = [randomBytes(size), randomBytes(size)];
+      const written: Buffer[] = [];
+      const stream = new PassThrough({
+        transform(chunk, _encoding, callback) {
+          written.push(chunk);
+          callback();
+        },
+      });
+      const out = new JuteWriter();
+      for (const chunk of chunks) send(stream, null, chunk, out);
+      expect(Buffer.concat(written).equals(Buffer.concat(chunks))).to.equal(true);
+    });
+});
+
+describe("released memory", () => {
+  it("is poisoned in tests", () => {
+    const out = new JuteWriter();
+    out.writeInt(1);
+    const view = out.view();
+    out.clear();
+    expect(isPoisonEnabled, "run the tests with npm test").to.equal(true);
+    expect([...view]).to.deep.equal([0xee, 0xee, 0xee, 0xee]);
   });
 });
