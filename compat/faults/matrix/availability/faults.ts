@@ -27,7 +27,9 @@ async function measureFailover(cluster: Cluster): Promise<number> {
   );
   const failoverMs = performance.now() - startMs;
   session.close();
-  leader.signal("SIGCONT");
+  // A leader that resumes would be a false alarm, which lengthens the next failover.
+  await leader.kill();
+  await leader.start();
   return failoverMs;
 }
 
