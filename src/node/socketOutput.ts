@@ -7,6 +7,8 @@ import type { JuteWriter } from "../../protocol/jute/writer.ts";
 /** An output buffer larger than this is released after use. */
 const maxRetainedBufferBytes = 256 * 1024;
 const minBufferBytes = 512;
+/** Below this size, a copy is cheaper than a new output buffer. */
+const maxCopiedBytes = 4096;
 
 /** Passes bytes that never change to a stream. */
 export type QueueOutput = (socket: Duplex, parts: readonly Uint8Array[]) => void;
@@ -33,8 +35,7 @@ export function writeOutput(
   let unsentParts: readonly Uint8Array[] | null;
   if (sentBytes === totalBytes) unsentParts = null;
   else if (length < totalBytes) unsentParts = skipBytes(out.takeParts(), sentBytes);
-  // A copy in Node's buffer pool is cheaper than a new output buffer.
-  else if (length - sentBytes < Buffer.poolSize >> 1) unsentParts = [Buffer.from(out.view(sentBytes))];
+  else if (length - sentBytes < maxCopiedBytes) unsentParts = [copyForStream(socket, out.view(sentBytes))];
   else {
     unsentParts = [out.view(sentBytes)];
     canReuseBuffer = false;
@@ -43,6 +44,11 @@ export function writeOutput(
   else out.replaceBuffer(shouldRetainBuffer ? getNextCapacity(length) : 0);
   if (unsentParts !== null) queue(socket, unsentParts);
   return sentBytes;
+}
+
+/** Node's buffer pool is faster, but each entry of a backlog would keep a whole block of it alive. */
+function copyForStream(socket: Duplex, bytes: Uint8Array): Uint8Array {
+  return socket.writableLength === 0 ? Buffer.from(bytes) : new Uint8Array(bytes);
 }
 
 function getNextCapacity(previousLength: number): number {

@@ -37,11 +37,9 @@ export class MemorySocket extends Socket {
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
-    // Copy the chunk, because the server reuses its buffer.
-    const bytes = Buffer.from(chunk);
     this.sendQueue.add(() => {
       const peer = this.#peer;
-      if (peer === null || peer.destroyed || peer.push(bytes)) done();
+      if (peer === null || peer.destroyed || peer.push(chunk)) done();
       else this.#writeCallback = done;
     });
   }

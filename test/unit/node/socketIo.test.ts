@@ -128,6 +128,16 @@ describe("writeOutput", () => {
       for (const chunk of chunks) send(stream, null, chunk, out);
       expect(Buffer.concat(written).equals(Buffer.concat(chunks))).to.equal(true);
     });
+
+  it("retains only the queued bytes for a reader that has stalled", () => {
+    const stream = new PassThrough({ transform: () => undefined });
+    const queued: Uint8Array[] = [];
+    stream.write("earlier output");
+    const out = new JuteWriter();
+    out.writeBytes(new Uint8Array(20));
+    writeOutput(stream, null, out, (_, parts) => queued.push(...parts), true);
+    expect(queued.map(({ buffer }) => buffer.byteLength)).to.deep.equal([20]);
+  });
 });
 
 describe("released memory", () => {

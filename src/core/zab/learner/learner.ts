@@ -19,6 +19,7 @@ import {
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { Fifo } from "../../../util/fifo.ts";
+import { copyToSlab } from "../../../util/slabAllocator.ts";
 import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import type { LeaderLink, ValidationRequest } from "../../requests/serverRole.ts";
@@ -156,20 +157,20 @@ export class LearnerBroadcast {
       case PacketType.ECHO:
         return this.#deps.onEcho?.(Number(zxid));
       case PacketType.PROPOSAL:
-        return this.#handleProposal({ zxid, data: data ?? emptyBytes });
+        return this.#handleProposal(zxid, data ?? emptyBytes);
       case PacketType.COMMITANDACTIVATE:
         return this.#commitAndActivate(zxid, ActivateInfo.decode(data ?? emptyBytes).designatedLeader);
       case PacketType.INFORMANDACTIVATE: {
         if (this.#isDuplicate(zxid)) return;
         const { designatedLeader, txn } = InformAndActivate.decode(data ?? emptyBytes);
-        this.#handleProposal({ zxid, data: txn });
+        this.#handleProposal(zxid, txn);
         return this.#commitAndActivate(zxid, designatedLeader);
       }
       case PacketType.COMMIT:
         return this.#commit(zxid);
       case PacketType.INFORM:
         if (this.#isDuplicate(zxid)) return;
-        this.#handleProposal({ zxid, data: data ?? emptyBytes });
+        this.#handleProposal(zxid, data ?? emptyBytes);
         return this.#commit(zxid);
       case PacketType.SYNC:
         return this.#deps.onSyncResponse();
@@ -194,11 +195,11 @@ export class LearnerBroadcast {
   /**
    * DIFFERS: on a zxid gap, ZooKeeper emits a warning and appends the proposal anyway. Zabra resyncs instead.
    */
-  #handleProposal(proposal: ProposedTxn): void {
-    const { zxid } = proposal;
+  #handleProposal(zxid: bigint, data: Uint8Array): void {
     if (!isNextZxid(this.#lastZxid, zxid))
       return this.#fail(`proposal ${formatHex(zxid)} does not follow ${formatHex(this.#lastZxid)}`);
-    this.#append(proposal);
+    // The committed log caches the proposal, and a view would keep a whole block of other input alive.
+    this.#append({ zxid, data: copyToSlab(data) });
   }
 
   /**

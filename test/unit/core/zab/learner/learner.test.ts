@@ -15,13 +15,17 @@ function createLearner(
   clock = { nowMs: 0 },
   overrides: Partial<LearnerTimeouts> = {},
   state = defaultLearnerState,
-): { learner: Learner; actions: string[]; completeDiskOps: () => void } {
+): { learner: Learner; actions: string[]; txns: ProposedTxn[]; completeDiskOps: () => void } {
+  const txns: ProposedTxn[] = [];
   const actions: string[] = [];
   const pendingDiskOps: (() => void)[] = [];
   const failIfCalled = (): never => {
     throw new Error("unexpected call");
   };
-  const append = ({ zxid }: ProposedTxn): void => void actions.push(`append ${zxid.toString(16)}`);
+  const append = (txn: ProposedTxn): void => {
+    txns.push(txn);
+    actions.push(`append ${txn.zxid.toString(16)}`);
+  };
   const history: LearnerHistory = {
     writeEpoch: (_kind, _epoch, callback) => pendingDiskOps.push(callback),
     truncate: (_zxid, callback) => pendingDiskOps.push(() => callback(true)),
@@ -58,7 +62,7 @@ function createLearner(
   const completeDiskOps = (): void => {
     while (pendingDiskOps.length > 0) pendingDiskOps.shift()?.();
   };
-  return { learner, actions, completeDiskOps };
+  return { learner, actions, txns, completeDiskOps };
 }
 
 function synchronize(learner: Learner, completeDiskOps: () => void): void {
@@ -74,6 +78,19 @@ function synchronize(learner: Learner, completeDiskOps: () => void): void {
   deliver(PacketType.COMMIT, nextZxid);
   deliver(PacketType.NEWLEADER, makeZxid(2, 0));
 }
+
+describe("a learner that follows its leader", () => {
+  it("does not retain the block of input in which a proposal arrived", () => {
+    const { learner, txns, completeDiskOps } = createLearner();
+    synchronize(learner, completeDiskOps);
+    completeDiskOps();
+    learner.handlePacket({ type: PacketType.UPTODATE, zxid: -1n, data: null, authinfo: null });
+    const data = new Uint8Array(8192).subarray(100, 140);
+    learner.handlePacket({ type: PacketType.PROPOSAL, zxid: makeZxid(2, 1), data, authinfo: null });
+    expect(txns[1].zxid).to.equal(makeZxid(2, 1));
+    expect(txns[1].data.buffer).to.not.equal(data.buffer);
+  });
+});
 
 describe("a learner that loses its leader", () => {
   it("abandons an unresponsive leader even if outgoing data is still queued", () => {
