@@ -69,7 +69,7 @@ export function tryWrite(socket: Duplex, fd: number, bytes: Uint8Array | readonl
   // A destroyed socket's descriptor may already belong to another file, and queued output must go first.
   if (!socket.writable || socket.writableLength > 0) return 0;
   try {
-    return bytes instanceof Uint8Array ? writeSync(fd, bytes, 0, bytes.length) : writevSync(fd, bytes);
+    return ArrayBuffer.isView(bytes) ? writeSync(fd, bytes, 0, bytes.length) : writevSync(fd, bytes);
   } catch {
     // The stream repeats the write. It waits if the kernel's buffer is full, and reports any other error.
     return 0;
