@@ -1,5 +1,4 @@
 import type { ACL } from "../../../protocol/records/client.ts";
-import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 
@@ -14,13 +13,22 @@ export type PathAcls = readonly (readonly ACL[])[];
 
 /**
  * Returns the ACLs of the existing znodes along a path. Clients can watch any string, even one without a
- * slash, so the walk starts at the root and stops at the first missing znode.
+ * slash, so the walk starts at the root and stops at the first missing znode. The result cannot be cached by
+ * zxid, because a multi can replace an ancestor between two of its operations.
+ *
+ * @param tree Undefined while the server is not serving requests.
+ * @param deletedAcl The ACL of a znode that is being deleted.
  */
-export function getPathAcls(tree: Tree, path: string): PathAcls | null {
-  if (path.length > maxPathLength) return null;
+export function getPathAcls(
+  tree: Tree | undefined,
+  path: string,
+  deletedAcl?: readonly ACL[],
+): PathAcls | null {
+  if (tree === undefined || path.length > maxPathLength) return null;
   const ancestorAcls = getAncestorAcls(tree, path);
   const node = tree.find(path);
-  return node === noNode ? ancestorAcls : appendAcl(ancestorAcls, tree.getAcl(node));
+  const acls = node === noNode ? ancestorAcls : appendAcl(ancestorAcls, tree.getAcl(node));
+  return deletedAcl === undefined ? acls : appendAcl(acls, deletedAcl);
 }
 
 function getAncestorAcls(tree: Tree, path: string): PathAcls {
@@ -53,40 +61,4 @@ export function findNearestAncestor(tree: Tree, path: string): string {
 
 function appendAcl(acls: PathAcls, acl: readonly ACL[]): PathAcls {
   return acls.includes(acl) ? acls : [...acls, acl];
-}
-
-/** Looks up path ACLs during request processing. Caches the ancestors' ACLs for sibling paths. */
-export class PathAclReader {
-  readonly #getCore: () => ZooKeeperServer | null;
-  #cachedParentPath = "";
-  #cachedAncestorAcls: PathAcls = [];
-  #cacheKey: { readonly core: ZooKeeperServer; readonly zxid: bigint } | null = null;
-
-  /**
-   * @param getCore Returns the active `ZooKeeperServer`, or null while the server is not serving requests.
-   */
-  constructor(getCore: () => ZooKeeperServer | null) {
-    this.#getCore = getCore;
-  }
-
-  /** Like `getPathAcls`, but cached. `deletedAcl` is the ACL of a znode that is being deleted. */
-  read(path: string, deletedAcl: readonly ACL[] | null = null): PathAcls | null {
-    const core = this.#getCore();
-    if (core === null || path.length > maxPathLength) return null;
-    const { tree, lastProcessedZxid: zxid } = core;
-    const parentPath = path.slice(0, path.lastIndexOf("/") + 1);
-    if (
-      parentPath !== this.#cachedParentPath ||
-      this.#cacheKey?.core !== core ||
-      this.#cacheKey.zxid !== zxid
-    ) {
-      this.#cachedAncestorAcls = getAncestorAcls(tree, path);
-      this.#cachedParentPath = parentPath;
-      this.#cacheKey = { core, zxid };
-    }
-    const node = tree.find(path);
-    const acls =
-      node === noNode ? this.#cachedAncestorAcls : appendAcl(this.#cachedAncestorAcls, tree.getAcl(node));
-    return deletedAcl === null ? acls : appendAcl(acls, deletedAcl);
-  }
 }

@@ -5,7 +5,7 @@ import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { getLastActivityAt, type SessionHistory } from "../../server/runtime/sessionHistory.ts";
 import type { SessionEvent } from "../messages/feed.ts";
-import { PathAclReader, type PathAcls } from "./pathAcls.ts";
+import { getPathAcls, type PathAcls } from "./pathAcls.ts";
 
 /** Maximum number of session timelines, and of entries per timeline. The oldest are evicted first. */
 const maxTimelines = 2000;
@@ -32,7 +32,6 @@ export class SessionTimelines implements SessionListener {
   readonly #timelines = new Map<bigint, SessionTimeline>();
   #startedAt: number | null = null;
   readonly #getCore: () => ZooKeeperServer | null;
-  readonly #aclReader: PathAclReader;
   readonly #history: SessionHistory;
 
   /**
@@ -41,7 +40,6 @@ export class SessionTimelines implements SessionListener {
   constructor(getCore: () => ZooKeeperServer | null, history: SessionHistory) {
     this.#history = history;
     this.#getCore = getCore;
-    this.#aclReader = new PathAclReader(getCore);
   }
 
   /** When recording started, in ms since the Unix epoch. Null while not recording. */
@@ -90,11 +88,11 @@ export class SessionTimelines implements SessionListener {
   }
 
   onWatchSet(connection: ClientConnection, path: string | null): void {
-    if (path !== null) this.#addWatch(connection, "watchSet", path, this.#aclReader.read(path));
+    if (path !== null) this.#addWatch(connection, "watchSet", path, getPathAcls(this.#getCore()?.tree, path));
   }
 
   onWatchFired(connection: ClientConnection, path: string, acl: readonly ACL[]): void {
-    this.#addWatch(connection, "watchFired", path, this.#aclReader.read(path, acl));
+    this.#addWatch(connection, "watchFired", path, getPathAcls(this.#getCore()?.tree, path, acl));
   }
 
   #addWatch(

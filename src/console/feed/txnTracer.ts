@@ -3,12 +3,13 @@ import type { ACL } from "../../../protocol/records/client.ts";
 import type { CommittedTxn, TxnListener } from "../../core/requests/telemetry/hooks.ts";
 import type { TxnOp } from "../../core/requests/writes/txnOp.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
+import { noNode } from "../../core/tree/nodeRef.ts";
 import { monotonicMs, wallMs } from "../../node/realTime.ts";
 import { getLearnerId, type SessionHistory } from "../../server/runtime/sessionHistory.ts";
 import type { ServerClock } from "../../server/runtime/time/clock.ts";
 import type { Quantiles, TxnCause, TxnStep, TxnType } from "../messages/feed.ts";
 import { DurationReservoir } from "./metricsSampler.ts";
-import { PathAclReader, type PathAcls } from "./pathAcls.ts";
+import { getPathAcls, type PathAcls } from "./pathAcls.ts";
 
 /** Maximum number of transactions traced per second. The rest are only counted. */
 const maxTracedPerSecond = 20;
@@ -98,7 +99,6 @@ export class TxnTracer implements TxnListener {
   readonly #getCore: () => ZooKeeperServer | null;
   readonly #serverId: number;
   readonly #getLeaderId: () => number;
-  readonly #aclReader: PathAclReader;
   readonly #clock: TracerClock;
   readonly #sessionHistory: Pick<SessionHistory, "isExpiry">;
   readonly #ownSid: bigint;
@@ -144,7 +144,6 @@ export class TxnTracer implements TxnListener {
     this.#clock = clock;
     this.#ownSid = BigInt(serverId);
     this.#getCore = getCore;
-    this.#aclReader = new PathAclReader(getCore);
     this.#serverId = serverId;
     this.#getLeaderId = getLeaderId;
   }
@@ -210,7 +209,7 @@ export class TxnTracer implements TxnListener {
 
   onDelete(path: string, acl: readonly ACL[]): void {
     if (this.#uncommittedCount > 0 && this.#deletedAclsByPath.size < maxActiveTraces)
-      this.#deletedAclsByPath.set(path, this.#aclReader.read(path, acl));
+      this.#deletedAclsByPath.set(path, getPathAcls(this.#getCore()?.tree, path, acl));
   }
 
   onCommit(txn: CommittedTxn): void {
@@ -263,8 +262,12 @@ export class TxnTracer implements TxnListener {
    * Combines the old and current ACLs, because the same transaction may have deleted and recreated the znode.
    */
   #getAcls(path: string): PathAcls | null {
-    const currentAcls = this.#aclReader.read(path);
+    const tree = this.#getCore()?.tree;
+    const currentAcls = getPathAcls(tree, path);
     const deletedAcls = this.#deletedAclsByPath.get(path);
+    // Hide a znode that the transaction may have deleted after the limit of recorded deletions.
+    const isRecordIncomplete = this.#deletedAclsByPath.size >= maxActiveTraces;
+    if (deletedAcls === undefined && isRecordIncomplete && tree?.find(path) === noNode) return null;
     if (deletedAcls === undefined || currentAcls === null) return currentAcls;
     return deletedAcls === null ? null : [...deletedAcls, ...currentAcls];
   }
