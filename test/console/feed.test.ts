@@ -145,7 +145,7 @@ describe("the console feed", () => {
     const timeline = await feed.query({ what: "session", id: formatHex(bobClient.sessionId) });
     expect(JSON.stringify(timeline)).to.contain("watchFired");
     expect(JSON.stringify([feed.events, timeline])).not.to.contain("hidden");
-    const bobFeed = await openFeed(bobClient);
+    const bobFeed = await openFeed(bobClient, { digest: "bob:secret" });
     await bobFeed.waitForEvent("server");
     expect(
       JSON.stringify(await bobFeed.query({ what: "session", id: formatHex(bobClient.sessionId) })),
@@ -189,7 +189,7 @@ describe("the console feed", () => {
         await reader.query({ what: "watchers", path: "/closed/open/name-4711" }),
         reader.events,
       ]);
-    const bobFeed = await openFeed(bobClient);
+    const bobFeed = await openFeed(bobClient, { digest: "bob:secret" });
     await feed.waitForEvent("txn", ({ type }) => type === "setData");
     expect(await dumpVisibleData(feed))
       .to.contain("watchFired")
@@ -206,6 +206,30 @@ describe("the console feed", () => {
     ).not.to.contain("name-4711");
     expect(await dumpVisibleData(bobFeed)).to.match(/watchFired","path":"\/closed\/open\/name-4711/);
   });
+
+  for (const deleteCount of [0, 100])
+    it(`hides a path that exists only within a multi that deletes ${deleteCount} other znodes`, async () => {
+      await startAdminServer();
+      const [consoleClient, bobClient] = [await openClient(), await openClient()];
+      await bobClient.execute(requests.auth("digest", "bob:secret"));
+      const otherPaths = Array.from({ length: deleteCount }, (_, index) => `/other-${index}`);
+      await bobClient.execute(requests.multi(otherPaths.map((path) => requests.create(path))));
+      const feed = await openFeed(consoleClient);
+      await feed.waitForEvent("server");
+      // The watch is set before /closed exists, and fires while /closed is private.
+      await bobClient.exists("/closed/name-4711", true);
+      const { zxid } = await bobClient.execute(
+        requests.multi([
+          requests.create("/closed", "", 0, Buffer.concat(bobOnlyAcl)),
+          requests.create("/closed/name-4711"),
+          ...[...otherPaths, "/closed/name-4711", "/closed"].map((path) => requests.delete(path)),
+        ]),
+      );
+      const txn = await feed.waitForEvent("txn", (event) => event.zxid === formatHex(zxid));
+      expect(txn.parts?.slice(0, 2)).to.deep.equal([{ type: "create" }, { type: "create" }]);
+      const timeline = await feed.query({ what: "session", id: formatHex(bobClient.sessionId) });
+      expect(JSON.stringify(timeline)).to.contain("watchFired").and.not.contain("name-4711");
+    });
 
   it("reports a session's watches and event timeline", async () => {
     await startAdminServer("tickTime=50");
@@ -283,6 +307,37 @@ describe("the console feed", () => {
     expect(await (await openFeed(client)).waitForEvent("access")).to.include({ login: "free" });
     await client.execute(requests.setACL("/", encodeAcl([1, "world", "anyone"])));
     expect(await (await openFeed(client)).waitForEvent("access")).to.include({ login: "needed" });
+  });
+
+  for (const [state, fields, headers] of [
+    ["free", {}, {}],
+    ["given", { login: "digest bob:secret" }, { "x-forwarded-for": "10.9.8.7" }],
+  ] as const)
+    it(`withdraws ${state} admin access from an open console when the ACL of / is restricted`, async () => {
+      await startAdminServer("clientPortAddress=0.0.0.0", superDigestSetting);
+      const client = await openClient();
+      await client.execute(requests.auth("digest", "super:test"));
+      if (state === "given") await client.execute(requests.setACL("/", Buffer.concat(bobOnlyAcl)));
+      const feed = await openFeed(client, fields, headers);
+      const superFeed = await openFeed(client, { login: "digest super:test" }, { forwarded: "for=unknown" });
+      await Promise.all([feed.waitForEvent("server"), superFeed.waitForEvent("server")]);
+      expect(await feed.waitForEvent("access")).to.include({ login: state });
+      await client.execute(requests.setACL("/", encodeAcl([1, "world", "anyone"])));
+      expect(await feed.query({ what: "configuration" })).to.have.property("error");
+      await feed.waitForEvent("access", ({ login }) => login === "needed");
+      await superFeed.waitForEvent("txn", ({ type }) => type === "setACL");
+      expect(await feed.query({ what: "transactions", count: 1 })).to.have.property("error");
+      expect(feed.events.filter(({ kind }) => kind === "txn")).to.deep.equal([]);
+    });
+
+  it("throttles wrong superuser passwords in the handshake", async () => {
+    await startAdminServer(superDigestSetting);
+    const client = await openClient();
+    const guess = (): Promise<FeedReader> => openFeed(client, { digest: "super:guess" });
+    for (let i = 0; i < 5; i++) await (await guess()).waitForEvent("access");
+    const closeCodes = Array.from({ length: 10 }, async () => waitForCloseCode((await guess()).ws));
+    expect(await Promise.race(closeCodes)).to.equal(1013);
+    expect(server.warnings).to.include("AdminServer: wrong or refused logins: 1 from 127.0.0.1");
   });
 
   it("requires AdminServer credentials for sensitive queries from remote clients", async () => {

@@ -87,7 +87,7 @@ describe("the console feed history", () => {
     ).to.deep.equal([]);
   });
 
-  it("hides paths that the feed's session is not authorized to read", async () => {
+  it("hides paths that the console's user is not authorized to read", async () => {
     const encodeProtectedCreate = (path: string): Buffer =>
       Buffer.concat([encodeString(path), encodeInt(0), ...bobOnlyAcl, encodeInt(0)]);
     await bobClient.request(1, OpCode.create, encodeProtectedCreate("/secret-kept"));
@@ -104,7 +104,9 @@ describe("the console feed history", () => {
     const anonymousFeed = await waitForFeed(FeedReader.openAnonymous(server.adminPort));
     expect(await getVisiblePaths(anonymousFeed)).to.deep.equal(Array(5).fill(undefined));
     expect(JSON.stringify(await fetchTxns(anonymousFeed, { count: 100 }))).not.to.contain("secret");
-    const bobPaths = await getVisiblePaths(await waitForFeed(FeedReader.open(server.adminPort, bobClient)));
+    const bobPaths = await getVisiblePaths(
+      await waitForFeed(FeedReader.open(server.adminPort, bobClient, { digest: "bob:secret" })),
+    );
     expect(bobPaths.slice(0, 3)).to.deep.equal(["/secret-kept", "/secret", "/secret/open"]);
   });
 

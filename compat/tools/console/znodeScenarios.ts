@@ -195,6 +195,9 @@ export const znodeScenarios: readonly Scenario[] = [
       await page.getByLabel("Password").fill("secret");
       await page.getByRole("dialog").getByRole("button", { name: "Log in" }).click();
       await waitForData(page, "plan");
+      // The feed is a separate connection, which needs the credentials too.
+      await page.getByRole("link", { name: "Transactions", exact: true }).click();
+      await page.getByRole("main").getByText("/bobs", { exact: true }).first().waitFor();
     },
   },
   {

@@ -1,9 +1,6 @@
-import type { IncomingMessage } from "node:http";
-import type { Socket } from "node:net";
 import type { WebSocket } from "ws";
 import { Perms } from "../../../protocol/flags.ts";
 import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
-import type { AuthId } from "../../core/auth/authId.ts";
 import { generateSessionPassword } from "../../core/jvm/sessionPassword.ts";
 import { isPasswordValid } from "../../core/requests/clients/connectCodec.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
@@ -16,15 +13,11 @@ import {
   setTimeout,
   wallMs,
 } from "../../node/realTime.ts";
-import type { AccessGuard } from "../../server/admin/auth.ts";
-import { identifyCaller } from "../../server/admin/forwardedHeaders.ts";
+import { tooManyFailuresRejection, type AccessGuard } from "../../server/admin/auth.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
-import { isLoopback } from "../../server/config/hostNames.ts";
 import { formatVersion } from "../../server/runtime/productVersion.ts";
-import type { PeerCertificates } from "../../server/tls/certificateVerifier.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import type {
-  AccessEvent,
   ConsoleMessage,
   FeedEvent,
   Query,
@@ -34,6 +27,7 @@ import type {
   TransactionsQuery,
   TxnEvent,
 } from "../messages/feed.ts";
+import { FeedAccess, type WebSocketPeer } from "./feedAccess.ts";
 import { getRecorder, type FeedRecorder } from "./historyRecorder.ts";
 import { findNearestAncestor, getPathAcls, type PathAcls } from "./pathAcls.ts";
 import { executeQuery, listSettings, parseMessage, type QueryContext } from "./queries.ts";
@@ -73,16 +67,13 @@ export class FeedHub {
   }
 
   /** Registers a console connection, which receives no events until it completes the handshake. */
-  addConnection(webSocket: WebSocket, upgradeRequest: UpgradeRequest): void {
+  addConnection(webSocket: WebSocket, peer: WebSocketPeer): void {
     const connection: FeedConnection = new FeedConnection(webSocket, {
       context: this.#context,
       timelines: this.#timelines,
       recorder: this.#recorder,
       txnHistory: this.#txnHistory,
-      isAuthExempt:
-        isAuthExempt(this.#context, upgradeRequest.request) ||
-        this.#accessGuard.acceptsAnyCredentials(upgradeRequest.request),
-      verifyCredentials: (credentials) => this.#verifyCredentials(credentials, upgradeRequest),
+      access: new FeedAccess(this.#context, this.#accessGuard, peer),
       onHandshake: () => {
         this.#startPublishing();
         this.#connections.add(connection);
@@ -98,15 +89,6 @@ export class FeedHub {
       this.#connections.delete(connection);
       if (this.#connections.size === 0) this.#stopPublishing();
     });
-  }
-
-  /** Verifies credentials the same way as for an admin command that requires authentication. */
-  async #verifyCredentials(
-    credentials: string,
-    { request, certificates }: UpgradeRequest,
-  ): Promise<string | null> {
-    const rejection = await this.#accessGuard.verifyCredentials(credentials, request, certificates);
-    return rejection?.error ?? null;
   }
 
   #startPublishing(): void {
@@ -157,30 +139,6 @@ export class FeedHub {
   }
 }
 
-/** A connection that has requested a WebSocket upgrade. */
-export interface UpgradeRequest {
-  readonly request: IncomingMessage;
-  readonly socket: Socket;
-  /** Bytes received after the upgrade request. */
-  readonly head: Buffer;
-  /** The client's certificates, if any. Only `CertificateAuthenticator` derives identities from them. */
-  readonly certificates: PeerCertificates | undefined;
-}
-
-/**
- * Returns true if a console may skip authentication: the server listens only on loopback addresses, and the
- * request did not come through a proxy. The console of `zabra observe` always requires authentication.
- */
-export function isAuthExempt({ config, unlistedObserver }: AdminContext, request: IncomingMessage): boolean {
-  if (unlistedObserver !== undefined) return false;
-  const { admin, network, auth } = config;
-  const hosts = [admin?.address, network.clientAddress, network.secureClientAddress].flatMap(
-    (address) => address ?? [],
-  );
-  const isLoopbackOnly = hosts.every(({ host }) => host !== null && isLoopback(host));
-  return isLoopbackOnly && identifyCaller(request, auth.useXForwardedFor).isLocal;
-}
-
 /** Maximum size of a console's send buffer. Events are dropped while the buffer exceeds this size. */
 const maxBufferedBytes = 512 * 1024;
 /** Time limit for a console to identify its session. */
@@ -202,16 +160,13 @@ const tryAgainLaterCode = 1013;
 
 type DisplayedTxn = Omit<TracedTxn, "startMs" | "isCommitted" | "isReported">;
 
-/** The dependencies of a console connection, including the AdminServer's credential check. */
+/** The dependencies of a console connection. */
 export interface FeedConnectionDeps {
   readonly context: AdminContext;
   readonly timelines: SessionTimelines;
   readonly recorder: FeedRecorder;
   readonly txnHistory: TxnHistory;
-  /** Whether the console may skip AdminServer authentication. */
-  readonly isAuthExempt: boolean;
-  /** Resolves to the reason the credentials were rejected, or null if they are valid. */
-  verifyCredentials(credentials: string): Promise<string | null>;
+  readonly access: FeedAccess;
   /** Called once the console has identified its session. */
   onHandshake(connection: FeedConnection): void;
 }
@@ -224,12 +179,8 @@ export class FeedConnection {
   #isHandshakeComplete = false;
   /** The console's session ID, or 0 if the console has no session. */
   #sessionId = 0n;
-  /**
-   * The session's identities. Cached so that they survive an election, during which there are no client
-   * connections.
-   */
-  #authIds: readonly AuthId[] = [];
-  #authState: AccessEvent["login"];
+  /** The handshake's `digest` credentials, until they are evaluated. */
+  #pendingDigest: string | undefined;
   #droppedEventCount = 0;
   #queriesThisSecond = 0;
   #hasQueriedMetricsThisSecond = false;
@@ -239,17 +190,10 @@ export class FeedConnection {
   constructor(webSocket: WebSocket, deps: FeedConnectionDeps) {
     this.#webSocket = webSocket;
     this.#deps = deps;
-    this.#authState = deps.isAuthExempt ? "free" : "needed";
     webSocket.on("message", (data, isBinary) => {
       const message = isBinary ? null : parseMessage(String(data));
       if (message === null) return webSocket.close(policyViolationCode, "invalid console message");
-      this.#handleMessage(message).catch((error: unknown) => {
-        deps.context.log.error(
-          { err: error },
-          `failed to handle a console message: ${getErrorMessage(error)}`,
-        );
-        webSocket.close(internalErrorCode, "internal server error");
-      });
+      this.#handleMessage(message).catch((error: unknown) => this.#handleError(error));
     });
     // Ignore errors, because the socket closes automatically after an error.
     webSocket.on("error", () => undefined);
@@ -258,6 +202,14 @@ export class FeedConnection {
         webSocket.close(policyViolationCode, "timed out waiting for the session handshake");
     }, handshakeTimeoutMs);
     webSocket.on("close", () => clearTimeout(handshakeTimer));
+  }
+
+  #handleError(error: unknown): void {
+    this.#deps.context.log.error(
+      { err: error },
+      `failed to handle a console message: ${getErrorMessage(error)}`,
+    );
+    this.#webSocket.close(internalErrorCode, "internal server error");
   }
 
   async #handleMessage(message: ConsoleMessage): Promise<void> {
@@ -279,50 +231,63 @@ export class FeedConnection {
     );
   }
 
-  /**
-   * Returns the session ID if the password matches and the session is open on this server, otherwise null.
-   * While the server is not serving requests, open sessions are unknown, so only the password is checked.
-   */
+  /** Returns the session ID if the password matches and the session is open, otherwise null. */
   #verifySession({ session, password }: SessionHandshake): bigint | null {
-    const { core } = this.#deps.context.stateMachines;
     const sessionId = parseHex(session);
     if (
       sessionId === null ||
       !isPasswordValid(Buffer.from(password, "hex"), generateSessionPassword(sessionId))
     )
       return null;
-    return core === null || core.timeouts.has(sessionId) || core.sessions.get(sessionId) !== undefined
-      ? sessionId
-      : null;
+    return this.#isSessionOpen(sessionId) ? sessionId : null;
   }
 
   async #completeHandshake(
-    { login: credentials }: Pick<SessionHandshake, "login">,
+    { login: credentials, digest }: Pick<SessionHandshake, "login" | "digest">,
     sessionId: bigint | null,
   ): Promise<void> {
     if (sessionId === null)
       return this.#webSocket.close(policyViolationCode, "session not found on this server");
     this.#isHandshakeComplete = true;
     this.#sessionId = sessionId;
-    if (credentials === undefined || this.#authState === "free") this.#sendAccessEvent();
+    this.#pendingDigest = digest;
+    if (digest !== undefined) await this.#applyPendingDigest();
+    this.#deps.access.refreshAdminState();
+    if (credentials === undefined) this.#sendAccessEvent();
     else await this.#authenticate(credentials);
     // The console may have disconnected while authentication was pending.
     if (this.#webSocket.readyState === this.#webSocket.OPEN) this.#deps.onHandshake(this);
   }
 
+  /** Evaluates the handshake's `digest` credentials, unless the server has not served requests yet. */
+  async #applyPendingDigest(): Promise<void> {
+    const { access, recorder } = this.#deps;
+    const [digest, aclSource] = [this.#pendingDigest, recorder.aclSource];
+    if (digest === undefined || aclSource === null) return;
+    this.#pendingDigest = undefined;
+    if (!(await access.addDigest(digest, aclSource)))
+      this.#webSocket.close(tryAgainLaterCode, tooManyFailuresRejection.error);
+  }
+
   async #authenticate(credentials: string): Promise<void> {
-    if (this.#authState === "free") return this.#sendAccessEvent();
-    const error = await this.#deps.verifyCredentials(credentials);
-    this.#authState = error === null ? "given" : "needed";
-    this.#sendAccessEvent(error);
+    this.#sendAccessEvent(await this.#deps.access.authenticateAdmin(credentials));
   }
 
   #sendAccessEvent(error: string | null = null): void {
-    this.#send([{ kind: "access", login: this.#authState, ...(error === null ? {} : { error }) }]);
+    this.#send([
+      { kind: "access", login: this.#deps.access.adminState, ...(error === null ? {} : { error }) },
+    ]);
+  }
+
+  /** Returns whether the console has admin access now, and notifies the console if its access has changed. */
+  #checkAdminAccess(): boolean {
+    const { access } = this.#deps;
+    if (access.refreshAdminState()) this.#sendAccessEvent();
+    return access.adminState !== "needed";
   }
 
   #checkQueryAllowed({ what: queryType }: Query): string | null {
-    if (this.#authState === "needed" && queryType !== "watchers" && queryType !== "figures")
+    if (!this.#checkAdminAccess() && queryType !== "watchers" && queryType !== "figures")
       return "AdminServer authentication required";
     const isRateLimited =
       ++this.#queriesThisSecond > maxQueriesPerSecond ||
@@ -341,7 +306,6 @@ export class FeedConnection {
         () => this.#webSocket.readyState === this.#webSocket.OPEN,
       )) {
         if (txns.length % txnBatchSize === 0) await new Promise((resolve) => setImmediate(resolve));
-        this.#refreshAuthIds();
         txns.push("steps" in txn ? this.#toTxnEvent(txn) : this.#toLoggedTxnEvent(txn));
       }
       return { answer: query.ask, txns, hasLog: txnHistory.hasLog, knowsAcls: recorder.aclSource !== null };
@@ -363,14 +327,13 @@ export class FeedConnection {
     if (query.what === "configuration") return { answer: requestId, settings: listSettings(context.config) };
     if (core === null) return { answer: requestId, error: "this server has no leader; try again later" };
     context.clock.update();
-    this.#refreshAuthIds();
     return executeQuery(query, {
       core,
       timelines,
       history: context.sessionHistory,
       searchCache: this.#searchCache,
       ownSessionId: this.#sessionId,
-      canSeeSessions: this.#authState !== "needed",
+      canSeeSessions: this.#checkAdminAccess(),
       canSeePath: (path, acls) => this.#canSeePath(path, acls),
       canRead: (path) => this.#canRead(path),
     });
@@ -384,7 +347,7 @@ export class FeedConnection {
   }
 
   /**
-   * Checks whether the console's session can discover a path and read its znode. The session must have had
+   * Checks whether the console can discover a path and read its znode. The console must have had
    * access when the event occurred and must still have access, because a znode that was once public may now
    * hold a secret.
    */
@@ -393,21 +356,14 @@ export class FeedConnection {
     if (aclSource === null || eventAcls === null) return false;
     const { tree, access } = aclSource;
     const isReadable = (acls: PathAcls): boolean =>
-      acls.every((acl) => access.isAllowed(acl, Perms.READ, this.#authIds));
+      acls.every((acl) => access.isAllowed(acl, Perms.READ, this.#deps.access.authIds));
     return isReadable(eventAcls) && isReadable(getPathAcls(tree, path) ?? eventAcls);
   }
 
-  /**
-   * Refreshes `#authIds`, because the session may have authenticated since the last call. Returns false if
-   * the session has ended.
-   */
-  #refreshAuthIds(): boolean {
+  /** While the server is not serving requests, open sessions are unknown, so every session counts as open. */
+  #isSessionOpen(sessionId: bigint): boolean {
     const { core } = this.#deps.context.stateMachines;
-    if (core === null || this.#sessionId === 0n) return true;
-    const session = core.sessions.get(this.#sessionId);
-    const connection = session?.connection ?? null;
-    if (connection !== null) this.#authIds = connection.authIds;
-    return session !== undefined || core.timeouts.has(this.#sessionId);
+    return core === null || core.timeouts.has(sessionId) || core.sessions.get(sessionId) !== undefined;
   }
 
   /** Resets the per-second query limits. */
@@ -418,8 +374,10 @@ export class FeedConnection {
 
   /** Sends new events, omitting paths that the console is not allowed to read. */
   sendEvents(events: readonly FeedEvent[], txns: readonly TracedTxn[]): void {
-    if (!this.#refreshAuthIds()) return this.#webSocket.close(policyViolationCode, "the session has ended");
-    const txnEvents = this.#authState === "needed" ? [] : txns.map((txn) => this.#toTxnEvent(txn));
+    if (this.#sessionId !== 0n && !this.#isSessionOpen(this.#sessionId))
+      return this.#webSocket.close(policyViolationCode, "the session has ended");
+    this.#applyPendingDigest().catch((error: unknown) => this.#handleError(error));
+    const txnEvents = this.#checkAdminAccess() ? txns.map((txn) => this.#toTxnEvent(txn)) : [];
     const batch = [...events, ...txnEvents];
     if (batch.length === 0) return;
     if (this.#webSocket.bufferedAmount > maxBufferedBytes) {

@@ -45,9 +45,10 @@ export function parseMessage(text: string): ConsoleMessage | null {
     const value = getField(name);
     return typeof value === "string" && value.length <= maxStringLength ? value : null;
   };
-  const [session, password, credentials] = ["session", "password", "login"].map(getString);
+  const [session, password, credentials, digest] = ["session", "password", "login", "digest"].map(getString);
   const credentialsField = credentials === null ? {} : { login: credentials };
-  if (session !== null && password !== null) return { session, password, ...credentialsField };
+  if (session !== null && password !== null)
+    return { session, password, ...credentialsField, ...(digest === null ? {} : { digest }) };
   if (getField("visit") === true) return { visit: true, ...credentialsField };
   if (credentials !== null) return { login: credentials };
   const requestId = getField("ask");

@@ -1,13 +1,15 @@
+import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { WebSocketServer, type WebSocket } from "ws";
-import type { AuthId } from "../../core/auth/authId.ts";
 import type { AccessGuard } from "../../server/admin/auth.ts";
+import { identifyCaller } from "../../server/admin/forwardedHeaders.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
 import { rejectWebSocket } from "../../server/admin/http/requestChecks.ts";
-import { formatJavaAddress } from "../../server/net/addresses.ts";
 import type { ClientStream } from "../../server/net/clientSocket.ts";
-import { FeedHub, type UpgradeRequest } from "./feedConnections.ts";
+import type { PeerCertificates } from "../../server/tls/certificateVerifier.ts";
+import type { WebSocketPeer } from "./feedAccess.ts";
+import { FeedHub } from "./feedConnections.ts";
 import { ReadOnlyFilter } from "./readOnlyFilter.ts";
 
 const lengthPrefixBytes = 4;
@@ -137,6 +139,15 @@ const maxConsoleMessageBytes = 256 * 1024;
 /** WebSocket close code (RFC 6455). */
 const tryAgainLaterCode = 1013;
 
+/** A connection that has requested a WebSocket upgrade. */
+interface UpgradeRequest {
+  readonly request: IncomingMessage;
+  readonly socket: Socket;
+  /** Bytes received after the upgrade request. */
+  readonly head: Buffer;
+  readonly certificates: PeerCertificates | undefined;
+}
+
 /** Upgrades connections to WebSockets and routes them by URL path. */
 export class WebSocketRouter {
   readonly #context: AdminContext;
@@ -158,28 +169,29 @@ export class WebSocketRouter {
     });
   }
 
-  async open(upgradeRequest: UpgradeRequest): Promise<void> {
-    const { request, socket, head, certificates } = upgradeRequest;
-    if (request.url?.startsWith("/console/") === true)
-      return this.#consoleServer.handleUpgrade(request, socket, head, (webSocket) =>
-        this.#acceptConsole(webSocket, upgradeRequest),
-      );
+  async open({ request, socket, head, certificates }: UpgradeRequest): Promise<void> {
+    const caller = identifyCaller(request, this.#context.config.auth.useXForwardedFor);
     const {
       identities,
       error = "",
       isDenied,
-    } = await this.#accessGuard.certificateAuthenticator.authenticate(certificates, socket.remoteAddress);
+    } = await this.#accessGuard.certificateAuthenticator.authenticate(certificates, caller.clientAddress);
+    const peer = { caller, certificates, certificateIds: identities };
+    if (request.url?.startsWith("/console/") === true)
+      return this.#consoleServer.handleUpgrade(request, socket, head, (webSocket) =>
+        this.#acceptConsole(webSocket, peer),
+      );
     // An operator whose certificate only the AdminServer trusts can still authenticate with a password.
     if (isDenied === true) return rejectWebSocket(socket, 403, error);
     this.#clientServer.handleUpgrade(request, socket, head, (webSocket) =>
-      this.#acceptClient(webSocket, socket, identities),
+      this.#acceptClient(webSocket, socket, peer),
     );
   }
 
   /** Admits a WebSocket client through the same path as a TCP client. */
-  #acceptClient(webSocket: WebSocket, socket: Socket, identities: readonly AuthId[]): void {
-    const remoteAddress = formatJavaAddress(socket.remoteAddress);
-    if (remoteAddress === null || !this.#context.descriptors.canAcceptClient(socket))
+  #acceptClient(webSocket: WebSocket, socket: Socket, { caller, certificateIds }: WebSocketPeer): void {
+    // A socket that is already closed has no address.
+    if (caller.clientAddress === "" || !this.#context.descriptors.canAcceptClient(socket))
       return webSocket.terminate();
     const hasNoEphemerals = (sessionId: bigint): boolean =>
       (this.#context.stateMachines.core?.tree.getEphemeralCount(sessionId) ?? 0) === 0;
@@ -188,19 +200,19 @@ export class WebSocketRouter {
     const stream = new WebSocketStream(webSocket, socket, this.#maxFrameBytes, readOnlyFilter);
     const isSecure = "encrypted" in socket;
     const origin = {
-      remoteAddress,
+      remoteAddress: caller.clientAddress,
       remotePort: socket.remotePort ?? 0,
       secure: isSecure,
-      authIds: identities,
+      authIds: certificateIds,
     };
     // `secure` is false because any TLS layer is below the WebSocket, not in this stream.
     this.#context.clients.admit({ socket: stream, secure: false, origin });
   }
 
-  #acceptConsole(webSocket: WebSocket, upgradeRequest: UpgradeRequest): void {
+  #acceptConsole(webSocket: WebSocket, peer: WebSocketPeer): void {
     if (this.#consoleServer.clients.size > maxConsoleConnections)
       webSocket.close(tryAgainLaterCode, "too many console connections");
-    else this.#feedHub.addConnection(webSocket, upgradeRequest);
+    else this.#feedHub.addConnection(webSocket, peer);
   }
 
   close(): void {

@@ -163,12 +163,17 @@ export type ConsoleMessage = SessionHandshake | AnonymousHandshake | AdminCreden
 
 /**
  * The first message from the console. Identifies the console's ZooKeeper session on this server, with the
- * session password in hex. The feed then includes the paths that this session may read. If the session does
- * not exist, or when it ends, the server closes the feed with code 1008 and a reason.
+ * session password in hex. If the session does not exist, or when it ends, the server closes the feed with
+ * code 1008 and a reason.
+ *
+ * The session conveys no identity. The feed includes the paths that are readable with the address and the
+ * certificate of the feed's own connection, and with `digest`.
  */
 export interface SessionHandshake {
   readonly session: string;
   readonly password: string;
+  /** The `<user>:<password>` with which the console's user has logged in. */
+  readonly digest?: string;
   /** Admin credentials as in `AdminCredentials`, if the console already has them. */
   readonly login?: string;
 }
@@ -406,7 +411,10 @@ export interface ConfigurationResponse {
 export type FeedEvent =
   AccessEvent | ServerEvent | VoteEvent | RoleEvent | TxnEvent | TxnCountEvent | MetricsEvent | OverflowEvent;
 
-/** The first event on the feed. Also sent in response to each `AdminCredentials` message. */
+/**
+ * The first event on the feed. Also sent in response to each `AdminCredentials` message, and when a new ACL
+ * of `/` changes the state.
+ */
 export interface AccessEvent {
   readonly kind: "access";
   /**

@@ -272,10 +272,17 @@ export function logInAsAdmin(credentials: string): void {
   localFeed.send({ login: credentials });
 }
 
-/** Credentials that tie a feed to the console's session, or null if there is no session. */
+/** The console's session and its user's credentials, or null if there is no session. */
 export const sessionHandshake = computed<SessionHandshake | null>(() => {
   const session = zk.value?.session;
-  return session === undefined ? null : { session: formatHex(session.id), password: toHex(session.password) };
+  if (session === undefined) return null;
+  // The credentials change only together with the session.
+  const credentials = currentCredentials.peek();
+  return {
+    session: formatHex(session.id),
+    password: toHex(session.password),
+    ...(credentials === null ? {} : { digest: `${credentials.name}:${credentials.password}` }),
+  };
 });
 
 /**

@@ -1,7 +1,8 @@
-import type { IncomingMessage } from "node:http";
 import { Perms } from "../../../protocol/flags.ts";
+import type { AccessControl } from "../../core/auth/accessControl.ts";
 import type { AuthId } from "../../core/auth/authId.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
+import type { Tree } from "../../core/tree/tree.ts";
 import type { AuthConfig } from "../config/serverConfig.ts";
 import type { PeerCertificates } from "../tls/certificateVerifier.ts";
 import { AuthFailureLog, AuthThrottle } from "./authThrottle.ts";
@@ -21,12 +22,6 @@ import {
 } from "./hostAndOriginChecks.ts";
 import type { AdminContext } from "./http/context.ts";
 import type { HttpExchange } from "./http/router.ts";
-
-/** The inputs to an authentication check. */
-interface AuthRequest {
-  readonly request: Pick<IncomingMessage, "headers" | "socket">;
-  readonly certificates: PeerCertificates | undefined;
-}
 
 /** The result of the access checks for a request. */
 export interface AccessDecision {
@@ -77,7 +72,13 @@ export class AccessGuard {
       requiresAuth || hasOptionalAuth || isMutating ? this.#checkOrigin(exchange) : null;
     if (!requiresAuth && !hasOptionalAuth && originRejection === null)
       return { caller, principal: null, rejection: null };
-    const result = await this.#authenticate(exchange, caller, originRejection);
+    const { request, certificates } = exchange;
+    const result = await this.#authenticate(
+      request.headers.authorization,
+      certificates,
+      caller,
+      originRejection,
+    );
     if (!("status" in result)) return { caller, principal: result, rejection: null };
     return {
       caller,
@@ -93,35 +94,57 @@ export class AccessGuard {
    */
   async verifyCredentials(
     authorization: string,
-    { headers, socket }: IncomingMessage,
+    caller: Caller,
     certificates: PeerCertificates | undefined,
   ): Promise<Rejection | null> {
-    const { config } = this.#context;
-    const request = { headers: { ...headers, authorization }, socket };
-    const caller = identifyCaller(request, config.auth.useXForwardedFor);
-    const result = await this.#authenticate({ request, certificates }, caller, null);
+    const result = await this.#authenticate(authorization, certificates, caller, null);
     return "status" in result ? result : null;
   }
 
-  /** Returns whether made-up credentials would pass `verifyCredentials`, as with an open ACL on `/`. */
-  acceptsAnyCredentials(request: IncomingMessage): boolean {
-    const caller = identifyCaller(request, this.#context.config.auth.useXForwardedFor);
-    return !("status" in this.#evaluateCredentials({ scheme: "ip", data: null }, [], caller, null));
+  /**
+   * Returns whether credentials pass `verifyCredentials` with the current ACL of `/`. Does not throttle, so
+   * pass a password only after `verifyCredentials` has accepted it.
+   */
+  isAuthorized(authorization: string, caller: Caller, certificateIds: readonly AuthId[]): boolean {
+    const credentials = parseCredentials(authorization);
+    const identities = credentials?.scheme === "x509" ? certificateIds : [];
+    return !("status" in this.#evaluateCredentials(credentials, identities, caller, null));
+  }
+
+  /**
+   * Returns the identities that `addauth digest <credentials>` would give a client, or null if the caller has
+   * sent too many wrong passwords.
+   */
+  async authenticateDigest(
+    credentials: string,
+    { name, clientAddress }: Caller,
+    { access, tree }: { readonly access: AccessControl; readonly tree: Tree },
+  ): Promise<readonly AuthId[] | null> {
+    const { clock } = this.#context;
+    clock.update();
+    if (!(await this.#throttle.waitForAttempt(name, clock.monotonicMs))) return null;
+    clock.update();
+    const connection = { remoteAddress: clientAddress, authIds: [], acls: tree };
+    const result = access.authenticate("digest", Buffer.from(credentials), connection);
+    if (result.ok && result.isWrongSuperPassword === true) {
+      this.#failureLog.add(name);
+      this.#throttle.recordFailure(name, clock.monotonicMs);
+    }
+    return result.ok ? result.addedIds : [];
   }
 
   async #authenticate(
-    exchange: AuthRequest,
+    authorization: string | undefined,
+    certificates: PeerCertificates | undefined,
     caller: Caller,
     originRejection: Rejection | null,
   ): Promise<Principal | Rejection> {
     const { clock } = this.#context;
-    const { authorization } = exchange.request.headers;
     const credentials = authorization === undefined ? undefined : parseCredentials(authorization);
     const { name: callerName } = caller;
     if (credentials?.scheme !== "digest" || credentials.data === null) {
-      const certificates = credentials?.scheme === "x509" ? exchange.certificates : undefined;
       const { identities, error } = await this.certificateAuthenticator.authenticate(
-        certificates,
+        credentials?.scheme === "x509" ? certificates : undefined,
         caller.address,
       );
       if (error !== undefined) return { status: 401, error: `Not authenticated: ${error}` };

@@ -51,7 +51,7 @@ export function createCompletionLogger(
     const result = hasSucceeded ? "success" : "failure";
     const auditEntry = {
       user: principal.user,
-      ip: commandRequest.caller.address,
+      ip: commandRequest.caller.clientAddress,
       operation: name,
       result,
     } as const;

@@ -1,14 +1,25 @@
 import type { IncomingMessage } from "node:http";
+import { isIP } from "node:net";
 import { isLoopbackAddress } from "../../util/loopback.ts";
 import { formatJavaAddress } from "../net/addresses.ts";
 
 /** Maximum length of `Caller.forwardedFor`, in characters. Longer values are truncated. */
 const maxForwardedForLength = 200;
+/** The `clientAddress` of a remote client whose address is not known: the unspecified IPv4 address. */
+const unknownAddress = "0.0.0.0";
 
-/** The source of a request. */
+/** The source of an HTTP request or a WebSocket. */
 export interface Caller {
-  /** The address used by the `ip` authentication scheme. */
+  /**
+   * The address that `Authorization: ip` presents to an AdminServer command, as in ZooKeeper. It may be the
+   * address of a proxy, or come from a forged header.
+   */
   readonly address: string;
+  /**
+   * The address for the ACL checks and limits of WebSockets, and for the audit log. A remote client cannot
+   * choose it, and never gets the address of a local proxy.
+   */
+  readonly clientAddress: string;
   /** The client's address for log messages, or `proxy at <address>` if only the proxy's address is known. */
   readonly name: string;
   /** Client addresses reported by a proxy, exactly as sent, or null if there are none. */
@@ -24,7 +35,8 @@ export interface Caller {
  * which the proxy appended. Earlier entries may be forged.
  *
  * A local proxy connects over loopback even for remote clients. A request whose forwarding headers name a
- * remote client is therefore not local, even if `useXForwardedFor` is off.
+ * remote client is therefore not local, even if `useXForwardedFor` is off. The headers of a connection from
+ * another machine never affect `clientAddress`, because any client can send them.
  */
 export function identifyCaller(
   { headers, socket }: Pick<IncomingMessage, "headers" | "socket">,
@@ -46,8 +58,11 @@ export function identifyCaller(
   );
   const isLocal = isLoopbackConnection && headers["forwarded"] === undefined && isForwardedLocally;
   const isProxy = isLoopbackConnection && !isLocal && address === socketAddress;
+  // A remote client is reported with a loopback address if it passed two local proxies, or forged a header.
+  const isAddressKnown = isIP(address) !== 0 && isLoopbackAddress(address) === isLocal;
   return {
     address,
+    clientAddress: !isLoopbackConnection ? socketAddress : isAddressKnown ? address : unknownAddress,
     name: isProxy ? `proxy at ${socketAddress}` : address,
     forwardedFor:
       reportedAddresses.length === 0 ? null : reportedAddresses.join(", ").slice(0, maxForwardedForLength),

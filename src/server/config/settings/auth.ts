@@ -58,7 +58,7 @@ export const authSettings = {
     default: false,
     description:
       "Makes the AdminServer take a client's address from the last `X-Forwarded-For` entry. Enable it only " +
-      "behind a proxy that sets the header.",
+      "behind a proxy that sets the header. For WebSockets and the audit log, the proxy must be local.",
   },
   ensembleAuthName: {
     kind: "prop",

@@ -37,8 +37,7 @@ describe("FeedConnection during authentication", () => {
     const authenticate = (): Promise<string | null> => new Promise((resolve) => (resolveAuth = resolve));
     const deps = {
       context: { stateMachines: { core } },
-      isAuthExempt: false,
-      verifyCredentials: authenticate,
+      access: { adminState: "needed", refreshAdminState: () => false, authenticateAdmin: authenticate },
       onHandshake: () => joinedCount++,
     };
     new FeedConnection(socket as unknown as WebSocket, deps as unknown as FeedConnectionDeps);
@@ -71,9 +70,10 @@ describe("FeedConnection with a slow client", () => {
   it("reports the number of dropped events after the client catches up", () => {
     const socket = new SlowSocket();
     const context = { stateMachines: { core: null } };
+    const access = { adminState: "free", refreshAdminState: () => false };
     const connection = new FeedConnection(
       socket as unknown as WebSocket,
-      { context, isAuthExempt: true } as unknown as FeedConnectionDeps,
+      { context, access, recorder: { aclSource: null } } as unknown as FeedConnectionDeps,
     );
     const countEvent: FeedEvent = { kind: "counted", at: 1, txns: 5 };
     connection.sendEvents([countEvent], []);

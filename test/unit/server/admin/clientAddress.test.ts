@@ -40,6 +40,7 @@ describe("identifyCaller", () => {
       expect(identifyCaller(createRequest("10.0.0.7", headers), isProxyTrusted)).to.include({
         isLocal: false,
         isLoopbackConnection: false,
+        clientAddress: "10.0.0.7",
       });
   });
 });
