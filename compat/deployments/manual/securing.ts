@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
+import { appendFileSync, chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { check } from "../../../test/harness/results.ts";
-import { HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
+import { HostsFile, ip, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { controlVersion, repoRoot } from "../../harness/paths.ts";
 import { ServerCommand } from "../../harness/serverCommand.ts";
 import { readExamples, type Example } from "./commands.ts";
@@ -10,6 +10,11 @@ import { runScript, waitForAdminServer } from "./shell.ts";
 
 const guidePath = "docs/securing.md";
 const serverIds = [1, 2, 3];
+/**
+ * The addresses to which the names in the clients' certificates resolve. Members verify a peer's host name,
+ * which would otherwise hide whether they trust its CA.
+ */
+const clientAddresses = { app: "10.0.0.101", operator: "10.0.0.102" };
 
 /**
  * Three servers with the hostnames used in docs/securing.md, each on its own simulated host and in its own
@@ -26,6 +31,10 @@ class ExampleEnsemble {
     this.#dir = dir;
     this.#env = env;
     new HostsFile(this.#hosts, serverIds, dir, (serverId) => `zk${serverId}`);
+    for (const [name, address] of Object.entries(clientAddresses)) {
+      ip("addr", "add", `${address}/24`, "dev", "switch");
+      appendFileSync(join(dir, "hosts"), `${address} ${name}\n`);
+    }
     const serverLines = serverIds.map((serverId) => `server.${serverId}=zk${serverId}:2888:3888\n`).join("");
     for (const serverId of serverIds) {
       const dataDir = join(this.getServerDir(serverId), "data");
@@ -48,7 +57,7 @@ class ExampleEnsemble {
     this.#needsRestart = true;
     for (const serverId of serverIds) {
       const cwd = this.getServerDir(serverId);
-      execFileSync("bash", ["-c", 'cp ca.pem "$0.pem" "$0"', `zk${serverId}`], { cwd: this.#dir });
+      execFileSync("bash", ["-c", 'cp *ca*.pem "$0.pem" "$0"', `zk${serverId}`], { cwd: this.#dir });
       const context = { cwd, env: this.#env, prefix: this.#hosts.getCommandPrefix(serverId) };
       await runScript(script.replace("name=zk1", `name=zk${serverId}`), context);
     }
@@ -125,6 +134,71 @@ for stranger in dict(hosts="zk1:2181"), tls, dict(hosts="zk1:2181", sasl_options
 `;
 
 /**
+ * Python functions that try the ports with the certificate in `<name>.pem`. With TLS 1.3, a client completes
+ * its handshake before the server verifies the certificate, so a rejection appears as a closed connection.
+ */
+const portProbes = `
+import socket, ssl
+from concurrent.futures import ThreadPoolExecutor
+
+def send(name, host, port, request=b"", timeout=5):
+    """Returns the response, b"" if the connection is rejected, or None if the server waits for more input."""
+    connection = socket.socket()
+    if name is not None:
+        connection.bind((name, 0))
+        context = ssl.create_default_context(cafile="ca.pem")
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        context.load_cert_chain(f"{name}.pem")
+        connection = context.wrap_socket(connection, server_hostname=host)
+    with connection:
+        try:
+            connection.connect((host, port))
+            connection.settimeout(timeout)
+            connection.sendall(request)
+            return connection.makefile("rb").read()
+        except socket.timeout:
+            return None
+        except ssl.SSLCertVerificationError:
+            raise
+        except (ConnectionError, ssl.SSLError):
+            return b""
+
+hosts = ["zk1", "zk2", "zk3"]
+
+def list_admitting_hosts(name, port, timeout):
+    with ThreadPoolExecutor() as pool:
+        responses = pool.map(lambda host: send(name, host, port, timeout=timeout), hosts)
+    return [host for host, response in zip(hosts, responses) if response != b""]
+`;
+
+/** What an application's certificate achieves on each port. The operator's certificate is the control. */
+const portAssertions: Readonly<Record<string, string>> = {
+  "the client ports reveal no sessions or paths to an application": `
+for host in hosts:
+    for name, port in (None, 2181), ("app", 2281):
+        assert b"Mode: " in send(name, host, port, b"srvr")
+        for command in b"cons", b"dump", b"mntr", b"stat", b"wchc", b"wchp":
+            assert b"not in the whitelist" in send(name, host, port, command), (host, port, command)
+`,
+  "the AdminServer rejects an application's certificate": `
+request = b"GET /commands/dump HTTP/1.0\\r\\n\\r\\n"
+for host in hosts:
+    assert send("app", host, 8080, request) == b"", f"{host} responds to the application"
+    assert b"session_id_to_ephemeral_paths" in send("operator", host, 8080, request)
+`,
+  ...Object.fromEntries(
+    [2888, 3888].map((port) => [
+      `port ${port} rejects an application's certificate`,
+      `
+admitting_hosts = list_admitting_hosts("app", ${port}, 3)
+assert admitting_hosts == [], f"{admitting_hosts} accept the application's certificate"
+assert list_admitting_hosts("operator", ${port}, 1) != [], "the probe does not detect an accepted certificate"
+`,
+    ]),
+  ),
+};
+
+/**
  * Runs the examples in docs/securing.md in order. Server examples run on each server, and all other examples
  * run in a client directory.
  */
@@ -151,5 +225,7 @@ export async function checkSecurityGuide(dir: string, binDir: string, env: NodeJ
     await runPython(verificationScript);
     await runScript("! curl -sf --cacert ca.pem https://zk1:8080/readyz", { cwd: dir, env });
   });
+  for (const [title, assertions] of Object.entries(portAssertions))
+    await check(`${guidePath}: ${title}`, () => runPython(portProbes + assertions));
   await ensemble.stop();
 }
