@@ -1,3 +1,4 @@
+import "./cli/launch/ignoreDebugSignal.ts";
 import { parseCommand } from "./cli/parseCommand.ts";
 import type { Command } from "./cli/parsedCommand.ts";
 import { setServerProcessTitle } from "./cli/serve/processTitle.ts";

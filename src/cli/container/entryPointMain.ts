@@ -1,3 +1,4 @@
+import "../launch/ignoreDebugSignal.ts";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { quoteShellArg } from "../../node/shellQuote.ts";

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import "./exitOnOldNode.ts";
+import "./ignoreDebugSignal.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

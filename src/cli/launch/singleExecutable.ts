@@ -1,3 +1,4 @@
+import "./ignoreDebugSignal.ts";
 import { getRawAsset } from "node:sea";
 import { pathToFileURL } from "node:url";
 import { runBundledProgram, selectBundle } from "./bundleLoader.ts";
