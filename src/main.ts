@@ -2,7 +2,7 @@ import "./cli/launch/ignoreDebugSignal.ts";
 import { parseCommand } from "./cli/parseCommand.ts";
 import type { Command } from "./cli/parsedCommand.ts";
 import { setServerProcessTitle } from "./cli/serve/processTitle.ts";
-import { runAndExit, shutdownFlushTimeoutMs, stopSignals } from "./cli/signals.ts";
+import { handleStatusSignal, runAndExit, shutdownFlushTimeoutMs, stopSignals } from "./cli/signals.ts";
 
 /**
  * Entry point of the `zabra` command. Each subcommand imports its modules lazily, which speeds up startup
@@ -10,6 +10,8 @@ import { runAndExit, shutdownFlushTimeoutMs, stopSignals } from "./cli/signals.t
  */
 async function main(args: readonly string[]): Promise<number> {
   const command = await parseCommand(args);
+  if (["serve", "ensemble", "dev", "observe", "console"].includes(command.kind))
+    handleStatusSignal((status) => process.stderr.write(`zabra: SIGQUIT: ${status}\n`));
   switch (command.kind) {
     case "exit":
       return command.exitCode;

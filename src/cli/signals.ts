@@ -4,6 +4,7 @@ import { delay, setImmediate } from "../node/realTime.ts";
 import type { Log } from "../server/log/logger.ts";
 import { reopenLogFiles } from "../server/log/rotatingFile.ts";
 import type { Server } from "../server/server.ts";
+import { toMebibytes } from "../util/byteSizes.ts";
 import { getErrorCode, getErrorMessage } from "../util/errorInspection.ts";
 import { ExitCode } from "../util/exitCodes.ts";
 
@@ -34,6 +35,27 @@ export function handleHangup(
   };
   process.on("SIGHUP", onHangup);
   return () => void process.off("SIGHUP", onHangup);
+}
+
+let reportStatus: ((processStatus: string) => void) | null = null;
+
+/**
+ * Reports a status on SIGQUIT for the rest of the process's life, instead of exiting. Operators and tools
+ * such as `jstack` send this signal to ZooKeeper for a thread dump. A later call replaces `report`.
+ */
+export function handleStatusSignal(report: (processStatus: string) => void): void {
+  if (reportStatus === null) process.on("SIGQUIT", () => reportStatus?.(describeProcess()));
+  reportStatus = report;
+}
+
+function describeProcess(): string {
+  const uptime = `up for ${Math.round(process.uptime())} s`;
+  try {
+    return `${uptime}, using ${toMebibytes(process.memoryUsage.rss())} MB`;
+  } catch {
+    // Measuring reads from /proc, which fails if the process has too many open files.
+    return uptime;
+  }
 }
 
 /** Signals that trigger a graceful shutdown. On Windows, SIGBREAK (Ctrl-Break) replaces SIGTERM. */

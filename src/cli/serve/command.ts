@@ -13,8 +13,9 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { resolveLogFormat, resolveLogLevel } from "../config/logLevelAndFormat.ts";
 import type { Command } from "../parsedCommand.ts";
-import { installShutdownHandlers, type RunningServer } from "../signals.ts";
+import { handleStatusSignal, installShutdownHandlers, type RunningServer } from "../signals.ts";
 import { deferIncrementalMarking, growHeapForLargeValues, keepYoungGenerationSmall } from "./gcTuning.ts";
+import { describeServerStatus } from "./statusLine.ts";
 import { notifySystemd } from "./systemdNotify.ts";
 import { logProcessErrors } from "./uncaughtErrors.ts";
 
@@ -138,6 +139,8 @@ async function runUntilClosed(
       podHints === null || level === "info" ? text : podHints.adaptWarningToPod(text, code, process.env),
     );
   let onMemoryCheck: ServerDeps["onMemoryCheck"];
+  const onCreate: ServerDeps["onCreate"] = (server) =>
+    handleStatusSignal((status) => log.info(`SIGQUIT: ${describeServerStatus(server)}; ${status}`));
   // Apply the resolved log format, which may come from a command-line option or an environment variable.
   const withLogFormat = ({ config }: LoadedConfig): ServerConfig => ({
     ...config,
@@ -146,7 +149,7 @@ async function runUntilClosed(
   const startupPromise = startServerOrMember(
     runServer,
     withLogFormat(loadedConfig),
-    { log, onMemoryCheck: (core) => onMemoryCheck?.(core) },
+    { log, onCreate, onMemoryCheck: (core) => onMemoryCheck?.(core) },
     () => loadCommandConfig(command).then(withLogFormat),
   );
   const shutdownHandlers = installShutdownHandlers(startupPromise, log);

@@ -146,6 +146,25 @@ describe("the server process", function () {
     expect(readFileSync(auditLogPath, "utf8")).to.match(/operation=serverStop/);
   });
 
+  it("logs its status on SIGQUIT and keeps serving", async () => {
+    const { port } = JSON.parse(await server.waitForLine("ready: ")) as { port: number };
+    const client = await RawClient.open(port);
+    clients.push(client);
+    await client.connect();
+    server.sendSignal("SIGQUIT");
+    expect(await server.waitForLine("SIGQUIT")).to.match(
+      /"SIGQUIT: standalone, ready, zxid 0x1, \d+ znodes, 1 connections, 0 outstanding requests; up for/,
+    );
+    expect((await client.request(1, createOpCode, encodeCreateBody("/on"))).err).to.equal(0);
+  });
+
+  it("logs its status on SIGQUIT during a slow startup", async () => {
+    server.stall();
+    await server.waitForLine("stalled");
+    server.sendSignal("SIGQUIT");
+    expect(await server.waitForLine("SIGQUIT")).to.include("SIGQUIT: standalone, not ready (");
+  });
+
   it("exits with code 0 if SIGTERM arrives during a slow startup", async () => {
     server.stall();
     await server.waitForLine("stalled");
