@@ -273,7 +273,10 @@ export const variableGroups: readonly VariableGroup[] = [
     title: "Variables of Bitnami's image",
     introduction:
       "Add `_FILE` to a name to read the value from a file. A variable such as `ZOO_CFG_admin_idleTimeout` " +
-      "sets any other setting, with underscores for dots. Commas, semicolons or spaces separate list entries.",
+      "sets any other setting, with underscores for dots. Commas, semicolons or spaces separate list entries. " +
+      "The table follows Bitnami's scripts from before June 2026. `ALLOW_EMPTY_PASSWORD` and " +
+      "`ZOO_ADMIN_SERVER_ADDRESS` select the [stricter defaults](containers.md#versions-of-bitnamis-image) of " +
+      "the later scripts.",
     rows: [
       ["ZOO_SERVER_ID", "`1`", "The server ID."],
       ["ZOO_LOG_LEVEL", "`INFO`", "Log level. `LOG_LEVEL` takes precedence."],
@@ -282,6 +285,7 @@ export const variableGroups: readonly VariableGroup[] = [
         "`yes`",
         "If `no`, the server does not start without `ZOO_ENABLE_AUTH` and users.",
       ],
+      ["ALLOW_EMPTY_PASSWORD", "none", "Replaces `ALLOW_ANONYMOUS_LOGIN`."],
       ["ZOO_ENABLE_AUTH", "`no`", "Requires clients to authenticate with SASL, if there are users."],
       ["ZOO_SERVER_USERS ZOO_SERVER_PASSWORDS", "none", "The users that clients can authenticate as."],
       ["ZOO_CLIENT_USER ZOO_CLIENT_PASSWORD", "none", "Credentials for `zkCli.sh` in the container."],

@@ -2,7 +2,14 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigDraft } from "./configDraft.ts";
 import { findJaasFiles } from "./credentialFiles.ts";
 import { hasBitnamiMembers } from "./members.ts";
-import { bitnamiFeatures, bitnamiFlags, bitnamiSettings, officialSettings } from "./settingTables.ts";
+import {
+  bitnami2026Defaults,
+  bitnami2026Variables,
+  bitnamiFeatures,
+  bitnamiFlags,
+  bitnamiSettings,
+  officialSettings,
+} from "./settingTables.ts";
 import { splitList, type Variables } from "./variables.ts";
 
 const AUTH_VARIABLES = [
@@ -29,17 +36,39 @@ const exclusiveNames = [
 
 /** Reads the files that `<variable>_FILE` variables name. */
 export function loadBitnamiFiles(variables: Variables): void {
-  const sharedNames = ["ZOO_SERVERS", "ZOO_DATA_LOG_DIR", "ZOO_LOG_LEVEL", "ZOO_HEAP_SIZE", "JVMFLAGS"];
+  const sharedNames = [
+    "ALLOW_EMPTY_PASSWORD",
+    "ZOO_SERVERS",
+    "ZOO_DATA_LOG_DIR",
+    "ZOO_LOG_LEVEL",
+    "ZOO_HEAP_SIZE",
+    "JVMFLAGS",
+  ];
   for (const name of [...exclusiveNames, ...Object.keys(officialSettings), ...sharedNames])
     variables.loadFile(name);
 }
 
 /** Returns the variables whose name or format only Bitnami's image reads. */
 export function listBitnamiVariables(variables: Variables): string[] {
+  // Other Bitnami images also read this variable, so it can come from an environment file that they share.
+  const sharedName = "ALLOW_EMPTY_PASSWORD";
+  const isOtherImage = variables.names.some((name) =>
+    /^(ZOO_MY_ID|ZOOKEEPER_(SECURE_)?CLIENT_PORT)$/.test(name),
+  );
   return [
     ...(hasBitnamiMembers(variables) ? ["ZOO_SERVERS"] : []),
+    ...(variables.peek(sharedName) !== undefined && !isOtherImage ? [sharedName] : []),
     ...variables.names.filter((name) => exclusiveNames.includes(name) || /^ZOO_CFG_.*[a-z]/.test(name)),
   ];
+}
+
+function usesScriptsOf2026(variables: Variables): boolean {
+  return bitnami2026Variables.some((name) => variables.peek(name) !== undefined);
+}
+
+/** Returns true if Bitnami's image would give a standalone server no plaintext port. */
+export function isBitnamiTlsOnly(variables: Variables): boolean {
+  return usesScriptsOf2026(variables) && variables.getFlag("ZOO_TLS_CLIENT_ENABLE") === true;
 }
 
 /** Adds the settings of Bitnami's variables. Returns the JAAS file's text, which is empty without SASL. */
@@ -61,6 +90,7 @@ export function applyBitnamiVariables(variables: Variables, draft: ConfigDraft):
   for (const name of variables.names)
     if (name.startsWith("ZOO_CFG_") && name !== "ZOO_CFG_EXTRA")
       draft.set(name.slice("ZOO_CFG_".length).replaceAll("_", "."), variables.get(name) ?? "", name);
+  if (usesScriptsOf2026(variables)) draft.addDefaults(bitnami2026Defaults);
   return jaasText;
 }
 
@@ -72,14 +102,15 @@ function warnAboutDisabledFeature(variables: Variables, flag: string, names: rea
 
 function applyClientAuth(variables: Variables, draft: ConfigDraft): string {
   const flag = "ZOO_ENABLE_AUTH";
-  const allowsAnonymous = variables.getFlag("ALLOW_ANONYMOUS_LOGIN");
+  const anonymousFlag =
+    variables.peek("ALLOW_EMPTY_PASSWORD") === undefined ? "ALLOW_ANONYMOUS_LOGIN" : "ALLOW_EMPTY_PASSWORD";
+  const allowsAnonymous = variables.getFlag(anonymousFlag);
   const isEnabled = variables.getFlag(flag);
-  const enableHint =
-    "set ZOO_ENABLE_AUTH=yes, ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, or set ALLOW_ANONYMOUS_LOGIN=yes";
+  const enableHint = `set ZOO_ENABLE_AUTH=yes, ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, or set ${anonymousFlag}=yes`;
   if (isEnabled !== true) {
     if (allowsAnonymous === false)
       throw new ZabraError(
-        "ALLOW_ANONYMOUS_LOGIN forbids anonymous clients, but authentication is not enabled",
+        `${anonymousFlag} forbids anonymous clients, but authentication is not enabled`,
         enableHint,
       );
     // Bitnami's image does not start in this case either.
@@ -97,16 +128,17 @@ function applyClientAuth(variables: Variables, draft: ConfigDraft): string {
     return "";
   }
   const users = readUsers(variables, "ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS");
+  const requiresSasl = allowsAnonymous === false || usesScriptsOf2026(variables);
   const provider = { "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider" };
   if (users.length === 0 && findJaasFiles(variables).length === 0) {
     const misspelledNames = variables.unhandledNames.filter((name) => /^ZOO_SERVERS?_(USER|PASS)/.test(name));
-    if (allowsAnonymous === false || misspelledNames.length > 0)
+    if (requiresSasl || misspelledNames.length > 0)
       throw new ZabraError(
         `${flag} is set, but there are no users, so the server would accept anonymous clients`,
         `set ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS${misspelledNames.length > 0 ? ` instead of ${misspelledNames.join(", ")}` : ""}`,
       );
   }
-  if (users.length === 0 && allowsAnonymous !== false) {
+  if (users.length === 0 && !requiresSasl) {
     draft.addDefaults(provider);
     variables.warnings.push(
       `without ZOO_SERVER_USERS, ${flag} does not require clients to authenticate: as in Bitnami's image, ` +
@@ -114,7 +146,7 @@ function applyClientAuth(variables: Variables, draft: ConfigDraft): string {
     );
     return "";
   }
-  // DIFFERS: Bitnami's image restricts the root znode's ACL through a temporary server on the first start.
+  // DIFFERS: Bitnami's older scripts only restrict the root znode's ACL, through a temporary server.
   // Requiring SASL also keeps anonymous clients out, and leaves no interval in which the tree is open.
   draft.addDefaults({ ...provider, sessionRequireClientSASLAuth: "true" }, flag);
   if (users.length === 0) return "";

@@ -3,6 +3,9 @@
  * images. Sources: docker-entrypoint.sh in 31z4/zookeeper-docker, zookeeper.properties.template in
  * confluentinc/kafka-images, libzookeeper.sh and zookeeper-env.sh in bitnami/containers, and the Dockerfile
  * in wurstmeister/zookeeper-docker.
+ *
+ * Bitnami's tables follow its scripts from before June 2026, unless the container sets one of
+ * `bitnami2026Variables`.
  */
 
 export type ImageName = "official" | "Confluent" | "Bitnami" | "wurstmeister";
@@ -108,6 +111,7 @@ export const CONFLUENT_OPTION_VARIABLES = [
 /** Excludes the variables that Bitnami shares with the official image. */
 export const bitnamiSettings: SettingTable = {
   ZOO_PORT_NUMBER: "clientPort",
+  ZOO_ADMIN_SERVER_ADDRESS: "admin.serverAddress",
   ZOO_ADMIN_SERVER_PORT_NUMBER: "admin.serverPort",
   ZOO_AUTOPURGE_INTERVAL: "autopurge.purgeInterval",
   ZOO_AUTOPURGE_RETAIN_COUNT: "autopurge.snapRetainCount",
@@ -125,6 +129,12 @@ export const bitnamiFlags: SettingTable = {
   ZOO_LISTEN_ALLIPS_ENABLED: "quorumListenOnAllIPs",
   ZOO_RECONFIG_ENABLED: "reconfigEnabled",
 };
+
+/** The variables that Bitnami's scripts of June 2026 introduced. */
+export const bitnami2026Variables = ["ALLOW_EMPTY_PASSWORD", "ZOO_ADMIN_SERVER_ADDRESS"];
+
+/** The defaults that those scripts changed. They also close the plaintext port with TLS, and require SASL. */
+export const bitnami2026Defaults = { "admin.enableServer": "false", "admin.serverAddress": "127.0.0.1" };
 
 /** A group of settings that a flag enables. */
 export interface Feature {

@@ -60,6 +60,7 @@ import {
   formatGeneratedFile,
   reportOverriddenVariables,
   translateVariables,
+  warnAboutPlaintextPort,
   type Translation,
 } from "./zooCfg.ts";
 
@@ -387,6 +388,7 @@ function planConfigFiles(container: Container, translation: Translation, id: str
   });
   const hasList = list !== null && (list.image === "official" || list.lines.length > 1);
   completeClientPort(translation, { image, id, hasList }, variables);
+  if (images.includes("Bitnami")) warnAboutPlaintextPort(translation, id, variables);
   const text = formatGeneratedFile(translation);
   // The official image writes its file only once.
   const contents =

@@ -1,10 +1,10 @@
 import { escapePath } from "../../server/config/zooCfgParser.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { applyBitnamiVariables } from "./bitnami.ts";
+import { applyBitnamiVariables, isBitnamiTlsOnly } from "./bitnami.ts";
 import { ConfigDraft } from "./configDraft.ts";
 import type { ConfigFile } from "./configFile.ts";
 import type { DataLocation } from "./dataLocation.ts";
-import { applyQuorumGroups, type MemberList } from "./members.ts";
+import { applyQuorumGroups, getMemberIds, type MemberList } from "./members.ts";
 import { confluentSettings, officialSettings, securityKey, type ImageName } from "./settingTables.ts";
 import { isOff, splitAtWhitespace, unquote, type Variables } from "./variables.ts";
 
@@ -57,6 +57,9 @@ export function completeClientPort(
   variables: Variables,
 ): void {
   const { draft } = translation;
+  // An ensemble keeps its plaintext port, which Bitnami's image writes into the server.N lines.
+  const isTlsOnly = !hasList && draft.get("secureClientPort") !== undefined && isBitnamiTlsOnly(variables);
+  if (isTlsOnly && !isClientPortExplicit(translation)) draft.entryByKey.delete("clientPort");
   const values = collectValues(translation);
   const port = values.get("clientPort");
   const isStandaloneDisabled = isOff(values.get("standaloneEnabled") ?? "");
@@ -64,11 +67,11 @@ export function completeClientPort(
     // ZOO_CFG_EXTRA can add more members to the official image's default member.
     const hasMembers = [...values.keys()].some((key) => key.startsWith("server."));
     const hasConfluentTls = variables.peek("ZOOKEEPER_SECURE_CLIENT_PORT") !== undefined;
-    const hasDefaultPort = image === "official" || image === "Bitnami" || !hasConfluentTls;
+    const hasDefaultPort = !isTlsOnly && (image === "official" || image === "Bitnami" || !hasConfluentTls);
     const suffix = port !== undefined || hasDefaultPort ? `;${port ?? defaultClientPort}` : "";
     draft.set(`server.${hasMembers ? 1 : id}`, `localhost:2888:3888${suffix}`);
   }
-  const linePort = /;(?:[^;]*:)?(\d+)/.exec(collectValues(translation).get(`server.${id}`) ?? "")?.[1];
+  const linePort = findLinePort(collectValues(translation), id);
   if (linePort !== undefined) {
     const entry = draft.entryByKey.get("clientPort");
     if (entry === undefined || unquote(entry.value) === linePort) return;
@@ -78,9 +81,40 @@ export function completeClientPort(
     draft.entryByKey.delete("clientPort");
     return;
   }
-  // Bitnami's plaintext port stays open beside its TLS port. Elsewhere, a TLS port alone means TLS only.
-  if (image === "Bitnami" || !(values.has("secureClientPort") || values.has("dynamicConfigFile")))
+  // Bitnami's older scripts keep both ports open. Elsewhere, a TLS port means TLS only.
+  if (
+    (image === "Bitnami" && !isTlsOnly) ||
+    !(values.has("secureClientPort") || values.has("dynamicConfigFile"))
+  )
     draft.addDefaults({ clientPort: defaultClientPort });
+}
+
+/** Returns true if the user named the setting itself, with ZOO_CFG_clientPort or in ZOO_CFG_EXTRA. */
+function isClientPortExplicit({ draft, literalLines }: Translation): boolean {
+  return (
+    draft.entryByKey.get("clientPort")?.variable === "ZOO_CFG_clientPort" ||
+    literalLines.some((line) => line.startsWith("clientPort="))
+  );
+}
+
+/** Warns if a server with Bitnami's TLS variables also accepts plaintext clients. */
+export function warnAboutPlaintextPort(translation: Translation, id: string, variables: Variables): void {
+  if (variables.getFlag("ZOO_TLS_CLIENT_ENABLE") !== true || isClientPortExplicit(translation)) return;
+  const values = collectValues(translation);
+  const port = findLinePort(values, id) ?? values.get("clientPort");
+  if (port === undefined) return;
+  const remedy =
+    getMemberIds([...values.keys()]).length > 1
+      ? "mount a zoo.cfg that has no client port in clientPort or in the server.N lines"
+      : "set ZOO_ADMIN_SERVER_ADDRESS=127.0.0.1, which selects the defaults of Bitnami's image of June 2026";
+  variables.warnings.push(
+    `port ${port} accepts plaintext clients despite ZOO_TLS_CLIENT_ENABLE; to close it, ${remedy}`,
+  );
+}
+
+/** Returns the client port in a member's server.N line. */
+function findLinePort(values: ReadonlyMap<string, string>, id: string): string | undefined {
+  return /;(?:[^;]*:)?(\d+)/.exec(values.get(`server.${id}`) ?? "")?.[1];
 }
 
 export function formatGeneratedFile({ draft, literalLines }: Translation): string {

@@ -495,6 +495,8 @@ describe("the container start plan", () => {
     ],
     [{ ZOO_ENABLE_AUHT: "yes", ZOO_SERVER_USERS: "u", ZOO_SERVER_PASSWORDS: "p" }, /is not enabled/],
     [{ ALLOW_ANONYMOUS_LOGIN: "no" }, /authentication is not enabled/],
+    [{ ALLOW_EMPTY_PASSWORD: "no" }, /ALLOW_EMPTY_PASSWORD forbids anonymous clients/],
+    [{ ALLOW_EMPTY_PASSWORD: "yes", ZOO_ENABLE_AUTH: "yes" }, /there are no users/],
   ];
   for (const [env, pattern] of rejectedStarts)
     it(`rejects ${JSON.stringify(env)}`, () => void expect(() => start(env)).to.throw(pattern));
@@ -510,6 +512,54 @@ describe("the container start plan", () => {
         .to.match(/^secureClientPort=2281$/m)
         .and.not.match(/2181/);
     }
+  });
+
+  describe("with either version of Bitnami's variables", () => {
+    const tls = { ZOO_TLS_CLIENT_ENABLE: "yes", ZOO_PORT_NUMBER: "2182" };
+    const newer = { ALLOW_EMPTY_PASSWORD: "yes" };
+    const members = { ZOO_SERVER_ID: "1", ZOO_SERVERS: "a:1:2,b:1:2,c:1:2" };
+
+    const portCases: readonly (readonly [Env, isOpen: boolean, warning: RegExp | null])[] = [
+      [{ ...newer, ZOO_TLS_CLIENT_ENABLE: "yes" }, false, null],
+      [{ ...tls, ...newer }, false, null],
+      [{ ...tls, ZOO_ADMIN_SERVER_ADDRESS: "127.0.0.1" }, false, null],
+      [{ ...tls, ...newer, ZOO_CFG_standaloneEnabled: "false" }, false, null],
+      [{ ...tls, ...newer, ZOO_CFG_clientPort: "2182" }, true, null],
+      [{ ...newer, ZOO_PORT_NUMBER: "2182" }, true, null],
+      [{ ...tls, ...bitnami }, true, /port 2182 accepts plaintext.*ZOO_ADMIN_SERVER_ADDRESS=127.0.0.1/],
+      [{ ...tls, ...newer, ...members }, true, /port 2182 accepts plaintext.*mount a zoo.cfg/],
+    ];
+    for (const [env, isOpen, warning] of portCases)
+      it(`${isOpen ? "opens" : "closes"} the plaintext port with ${JSON.stringify(env)}`, () => {
+        const { files, warnings } = planStart(env, getFiles());
+        const text = String(files.find(({ path }) => path.endsWith("zoo.cfg"))?.contents);
+        expect(/(?:^clientPort=|;)(\d+)$/m.exec(text)?.[1]).to.equal(isOpen ? "2182" : undefined);
+        expect(warnings.filter((line) => line.includes("plaintext")).join()).to.match(warning ?? /^$/);
+      });
+
+    const adminCases: readonly (readonly [Env, host: string | undefined])[] = [
+      [bitnami, "0.0.0.0"],
+      [newer, undefined],
+      [{ ...newer, ZOO_ENABLE_ADMIN_SERVER: "yes" }, "127.0.0.1"],
+      [{ ZOO_ADMIN_SERVER_ADDRESS: "::1", ZOO_ENABLE_ADMIN_SERVER: "yes" }, "::1"],
+      [{ ...newer, ZOO_MY_ID: "1" }, "0.0.0.0"],
+      [{ ...newer, ...confluent }, "0.0.0.0"],
+    ];
+    for (const [env, host] of adminCases)
+      it(`starts ${host ? `an AdminServer on ${host}` : "no AdminServer"} with ${JSON.stringify(env)}`, () => {
+        const { config, getValue } = start(env);
+        expect(config.admin === null ? undefined : getValue("admin.serverAddress")).to.equal(host);
+      });
+
+    it("requires SASL with the user's own JAAS file only in the newer version", () => {
+      const file = write("jaas.conf", 'Server { DigestLoginModule required user_u="p"; };');
+      const env = { ZOO_ENABLE_AUTH: "yes", JVMFLAGS: `-Djava.security.auth.login.config=${file}` };
+      const requiresSasl = (more: Env): boolean =>
+        planStart({ ...env, ...more }, getFiles()).files.some(({ contents }) =>
+          contents.includes("sessionRequireClientSASLAuth=true"),
+        );
+      expect([bitnami, newer].map(requiresSasl)).to.deep.equal([false, true]);
+    });
   });
 
   it("keeps a line break in a value from adding a setting", () => {
