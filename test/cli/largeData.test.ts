@@ -13,7 +13,9 @@ import { zabraArgs } from "../harness/zabraCommand.ts";
 const fastClock = `
   const prototype = Object.getPrototypeOf(performance), { now } = prototype;
   prototype.now = () => now.call(performance) * 10000;`;
-const smallContainer = "process.constrainedMemory = () => 8 * 1024 * 1024;";
+const smallContainer = `
+  require("os").totalmem = () => 8 * 1024 * 1024;
+  require("module").syncBuiltinESMExports();`;
 const stopOnOutput = `
   const { write } = process.stdout;
   process.stdout.write = (...args) => {

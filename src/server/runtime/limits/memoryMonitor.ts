@@ -6,6 +6,7 @@ import type { MemoryLevel, MemoryState } from "../../../core/requests/limits/low
 import { clearTimeout, delay, monotonicMs, setTimeout } from "../../../node/realTime.ts";
 import { runGc } from "../../../node/runtimeInternals.ts";
 import { bytesPerMebibyte, toMebibytes } from "../../../util/byteSizes.ts";
+import { readCgroupMemoryLimitBytes } from "./cgroupMemoryLimit.ts";
 import { readOldGenerationBytes } from "./v8HeapLimit.ts";
 
 /**
@@ -148,7 +149,7 @@ let oldGenerationBytes: number | undefined;
 
 /** Returns heap usage against the old generation limit, because young objects can be promoted at any time. */
 export function getHeapUsage(): MemoryUsage {
-  oldGenerationBytes ??= readOldGenerationBytes(getHeapStatistics().heap_size_limit, getTotalMemoryBytes());
+  oldGenerationBytes ??= readOldGenerationBytes(getHeapStatistics().heap_size_limit);
   const limit = oldGenerationBytes;
   const used = measureHeap(limit);
   const name = "the heap (raise it with NODE_OPTIONS=--max-old-space-size=<MB>)";
@@ -160,11 +161,13 @@ const limitRefreshIntervalMs = 60_000;
 let cachedTotalMemoryBytes = 0;
 let limitReadAtMs = -Infinity;
 
-/** Returns the machine's total memory, or the container's limit if that is lower. */
+/** Returns the machine's total memory, or the container's hard limit if that is lower. */
 export function getTotalMemoryBytes(): number {
-  const containerBytes = process.constrainedMemory();
-  const machineBytes = totalmem();
-  return containerBytes > 0 && containerBytes < machineBytes ? containerBytes : machineBytes;
+  if (monotonicMs() - limitReadAtMs > limitRefreshIntervalMs) {
+    limitReadAtMs = monotonicMs();
+    cachedTotalMemoryBytes = Math.min(totalmem(), readCgroupMemoryLimitBytes());
+  }
+  return cachedTotalMemoryBytes;
 }
 
 /** Returns combined heap and off-heap usage against the limit set by JVM options. */
@@ -190,10 +193,6 @@ const freedMemoryEstimator = new FreedMemoryEstimator();
  * off-heap, so heap usage alone does not reflect it. Returns null if usage cannot be determined.
  */
 export function getProcessUsage(): MemoryUsage | null {
-  if (monotonicMs() - limitReadAtMs > limitRefreshIntervalMs) {
-    limitReadAtMs = monotonicMs();
-    cachedTotalMemoryBytes = getTotalMemoryBytes();
-  }
   try {
     const { rss, arrayBuffers } = process.memoryUsage();
     const unreclaimable = readAnonymousRss() ?? rss;
@@ -202,7 +201,7 @@ export function getProcessUsage(): MemoryUsage | null {
     return {
       name: "machine or container memory",
       used: rss,
-      limit: cachedTotalMemoryBytes,
+      limit: getTotalMemoryBytes(),
       freed,
       unreclaimable,
     };

@@ -1,4 +1,5 @@
 import { createRequire } from "node:module";
+import { totalmem } from "node:os";
 import { bytesPerMebibyte } from "../../../util/byteSizes.ts";
 
 /** The inputs that determine the size of V8's old generation. Sizes are in MB. */
@@ -6,7 +7,7 @@ interface HeapSettings {
   /** V8's combined limit for both generations. */
   readonly heapMb: number;
   readonly nodeMajor?: number;
-  /** Memory of the machine or container. */
+  /** Memory of the machine or container, as Node sees it. */
   readonly memoryMb: number;
   /** NODE_OPTIONS, followed by Node's command-line options. */
   readonly options: string;
@@ -81,7 +82,9 @@ export function deriveOldGenerationMb({
 const nodeOptions = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
 
 /** Returns the limit of this thread's old generation in bytes. */
-export function readOldGenerationBytes(heapBytes: number, memoryBytes: number): number {
+export function readOldGenerationBytes(heapBytes: number): number {
+  // Node sizes the heap from this value, even if it is only a reservation.
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
   // A static import would add this module's load time to every startup.
   const workerThreads: typeof import("node:worker_threads") = createRequire(process.execPath)(
     "node:worker_threads",
