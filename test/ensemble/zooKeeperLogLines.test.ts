@@ -46,6 +46,7 @@ describe("ZooKeeper-compatible startup logging", () => {
       `binding to port 0.0.0.0/0.0.0.0:${server.address.port}`,
       `Started AdminServer on address 127.0.0.1, port ${adminPort} and command URL /commands`,
       "ZooKeeper audit is disabled.",
+      "PrepRequestProcessor (sid:0) started, reconfigEnabled=false",
     ]);
   });
 

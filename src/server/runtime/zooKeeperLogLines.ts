@@ -33,6 +33,8 @@ export function logStarted({ config, log }: ServerContext, boundAddress: ServerA
     const name = isIpLiteral ? "" : (host ?? ip);
     log.info(`binding to port ${name}/${ip.includes(":") ? `[${ip}]` : ip}:${port}`);
   }
+  if (config.ensemble === null)
+    log.info(`PrepRequestProcessor (sid:0) started, reconfigEnabled=${config.misc.reconfigEnabled}`);
   log.info(`ZooKeeper audit is ${config.audit.enabled ? "enabled" : "disabled"}.`);
 }
 
