@@ -41,15 +41,21 @@ export function runFileOperation(description: string, operation: () => void, tmp
   }
 }
 
-/** Changes the owner of a tree without following symbolic links. */
+/**
+ * Changes the owner of a tree where possible, without following symbolic links. A file such as myid can be a
+ * read-only mount, and the bind mounts of a virtual machine or NFS can be writable but reject the change.
+ */
 function changeOwner(path: string, user: StartPlan["user"]): void {
   const stats = lstatSync(path);
   if (stats.isDirectory()) for (const name of readdirSync(path)) changeOwner(join(path, name), user);
+  if (stats.uid !== user.uid) tryChangeOwner(path, user);
+}
+
+function tryChangeOwner(path: string, { uid, gid }: StartPlan["user"]): void {
   try {
-    if (stats.uid !== user.uid) lchownSync(path, user.uid, user.gid);
-  } catch (error) {
-    // A file such as myid can be a read-only mount.
-    if (stats.isDirectory() || getErrorCode(error) !== "EROFS") throw error;
+    lchownSync(path, uid, gid);
+  } catch {
+    // Only write access matters, and its absence is reported later.
   }
 }
 
@@ -106,9 +112,16 @@ export function dropPrivileges({ dirs, files, user }: StartPlan): void {
   for (const dir of dirs) runFileOperation(`change the owner of ${dir}`, () => changeOwner(dir, user));
   // Docker creates a missing bind mount, such as an empty /conf, for root.
   for (const dir of files.map(({ path }) => dirname(path)))
-    if (lstatSync(dir).uid === 0 && (lstatSync(dir).mode & constants.S_IWOTH) === 0 && isWritable(dir))
-      runFileOperation(`change the owner of ${dir}`, () => lchownSync(dir, user.uid, user.gid));
+    if (lstatSync(dir).uid === 0 && (lstatSync(dir).mode & constants.S_IWOTH) === 0)
+      tryChangeOwner(dir, user);
+  const unchangedDirs = dirs.filter((dir) => lstatSync(dir).uid !== user.uid);
   process.setgroups?.([user.gid]);
   process.setgid?.(user.gid);
   process.setuid?.(user.uid);
+  for (const dir of unchangedDirs)
+    if (!isWritable(dir))
+      throw new ZabraError(
+        `user ${user.uid} cannot write to ${dir}, and the container cannot change the directory's owner`,
+        `mount the directory read-write, and make it writable for user ${user.uid} on the host`,
+      );
 }

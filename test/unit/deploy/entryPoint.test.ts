@@ -91,6 +91,17 @@ describe("the Docker image entrypoint", () => {
       expect(startServer({}, withoutCapabilities)).to.match(/^warning: .*capabilities.*\nuid 0\n$/);
     });
 
+    it("needs write access to the data, but not its ownership", () => {
+      const withoutChown = ["setpriv", "--bounding-set=-chown", "--inh-caps=-chown"];
+      for (const name of ["conf", "data", "logs"]) {
+        mkdirSync(join(dir, name), { recursive: true });
+        chmodSync(join(dir, name), name === "data" ? 0o755 : 0o777);
+      }
+      expect(startServer({}, withoutChown)).to.match(/cannot write to \S+data, .*make it writable for user/);
+      chmodSync(join(dir, "data"), 0o777);
+      expect(startServer({}, withoutChown)).to.match(/^uid [1-9]\d*\n$/);
+    });
+
     it("names the user to set if root cannot write the data without its capabilities", () => {
       mkdirSync(join(dir, "data/version-2"), { recursive: true, mode: 0o755 });
       chownSync(join(dir, "data/version-2"), 1000, 1000);
