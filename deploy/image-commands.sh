@@ -44,5 +44,11 @@ case ${0##*/} in
       sleep 1
     done
     ;;
-  healthcheck.sh) exec zabra healthcheck --live "${ZOOCFGDIR:-/conf}/zoo.cfg" ;;
+  healthcheck.sh)
+    # Search the directories in the same order as zkServer.sh.
+    for directory in "${ZOOCFGDIR:-/conf}" "${ZOO_CONF_DIR:-/conf}" /opt/bitnami/zookeeper/conf; do
+      [ ! -f "$directory/zoo.cfg" ] || break
+    done
+    exec zabra healthcheck --live "$directory/zoo.cfg"
+    ;;
 esac

@@ -203,7 +203,12 @@ export const variableGroups: readonly VariableGroup[] = [
       "The image's entry point reads these variables of the official image. Outside the image, they configure " +
       "nothing, and the server warns about those that differ from its settings. See [Containers](../containers.md).",
     rows: [
-      ["ZOO_CONF_DIR", "`/conf`", "Directory in which the entry point writes `zoo.cfg`."],
+      [
+        "ZOO_CONF_DIR",
+        "`/conf`",
+        "Directory in which the entry point writes `zoo.cfg`. The scripts read it there, unless you change " +
+          "`ZOOCFGDIR` or `/conf/zoo.cfg` exists.",
+      ],
       ["ZOO_DATA_DIR", "`/data`", "Sets `dataDir`."],
       ["ZOO_DATA_LOG_DIR", "`/datalog`", "Sets `dataLogDir`."],
       ["ZOO_MY_ID", "`1`", "The server ID, written to `myid`."],

@@ -12,6 +12,13 @@ if [ $# -gt 1 ] && [ "$1" = --config ]; then
   config_dir_arg=$2 ZOOCFGDIR=$2
   shift 2
 fi
+# The container image sets /conf, but its entry point can have written zoo.cfg elsewhere. The entry point cannot
+# export that directory to probes or to `docker exec`.
+if [ -z "$config_dir_arg" ] && [ "${ZOOCFGDIR:-}" = /conf ] && [ ! -f "/conf/${ZOOCFG:-zoo.cfg}" ]; then
+  for directory in /opt/bitnami/zookeeper/conf "${ZOO_CONF_DIR:-/conf}"; do
+    [ ! -f "$directory/${ZOOCFG:-zoo.cfg}" ] || ZOOCFGDIR=$directory
+  done
+fi
 explicit_config_dir=${ZOOCFGDIR:-}
 if [ -z "$explicit_config_dir" ]; then
   for ZOOCFGDIR in "$ZOOBINDIR/../conf" "$ZOOBINDIR/../etc/zookeeper" /etc/zookeeper; do

@@ -1,4 +1,4 @@
-import { readFileSync, statSync } from "node:fs";
+import { accessSync, constants, readFileSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { createFileError } from "../../node/textFile.ts";
 import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
@@ -28,6 +28,35 @@ export function readOptionalFile(path: string): string | null {
   }
 }
 
+export function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+const bitnamiConfDir = "opt/bitnami/zookeeper/conf";
+
+/**
+ * Returns the directory for the generated files. Bitnami's chart makes the root file system read-only, and
+ * mounts a volume at that image's directory. src/bin/env.sh and deploy/image-commands.sh also look there.
+ */
+export function selectConfDir(
+  { root, mountPoints }: ContainerFiles,
+  requestedDir: string | undefined,
+): string {
+  const [defaultDir, bitnamiDir] = [join(root, "conf"), join(root, bitnamiConfDir)];
+  if (requestedDir !== undefined && requestedDir !== defaultDir) return requestedDir;
+  const needsBitnamiDir =
+    mountPoints.includes(bitnamiDir) &&
+    isWritable(bitnamiDir) &&
+    !isWritable(defaultDir) &&
+    readOptionalFile(join(defaultDir, "zoo.cfg")) === null;
+  return needsBitnamiDir ? bitnamiDir : defaultDir;
+}
+
 /** Returns true if the entry point may write the file. */
 export function canOverwrite(path: string): boolean {
   const text = readOptionalFile(path);
@@ -50,7 +79,7 @@ export type SuppliedFile = Omit<ConfigFile, "valueByKey">;
 function findSuppliedFiles(files: ContainerFiles, confDir: string, name: string): SuppliedFile[] {
   const dirs: (readonly [ImageName, string])[] = [
     ["official", confDir],
-    ["Bitnami", join(files.root, "opt/bitnami/zookeeper/conf")],
+    ["Bitnami", join(files.root, bitnamiConfDir)],
     ...listWurstmeisterDirs(files).map((dir) => ["wurstmeister", join(files.root, dir, "conf")] as const),
   ];
   return dirs.flatMap(([image, dir]): SuppliedFile[] => {

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { createFileError } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { readOptionalFile } from "./configFile.ts";
+import { isWritable, readOptionalFile } from "./configFile.ts";
 import type { StartPlan } from "./startPlan.ts";
 
 /** The bit numbers from linux/capability.h. */
@@ -56,15 +56,6 @@ function tryChangeOwner(path: string, { uid, gid }: StartPlan["user"]): void {
     lchownSync(path, uid, gid);
   } catch {
     // Only write access matters, and its absence is reported later.
-  }
-}
-
-function isWritable(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK);
-    return true;
-  } catch {
-    return false;
   }
 }
 

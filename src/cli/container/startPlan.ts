@@ -11,6 +11,7 @@ import {
   findScripts,
   getConfiguredLocation,
   readOptionalFile,
+  selectConfDir,
   type ConfigFile,
   type SuppliedFile,
 } from "./configFile.ts";
@@ -227,7 +228,7 @@ function detectImages(variables: Variables): ImageName[] {
 function inspectContainer(variables: Variables, files: ContainerFiles): Container {
   const addressTemplate = variables.get("ZABRA_MEMBER_ADDRESS");
   const images = addressTemplate === undefined ? detectImages(variables) : [];
-  const confDir = variables.get("ZOO_CONF_DIR") ?? join(files.root, "conf");
+  const confDir = selectConfDir(files, variables.get("ZOO_CONF_DIR"));
   const configFile = findConfigFile(files, confDir, variables.warnings);
   const list = readMemberList(variables, images.includes("Confluent"));
   const configured = configFile === null ? null : getConfiguredLocation(configFile);

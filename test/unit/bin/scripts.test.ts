@@ -102,6 +102,13 @@ describe("the ZooKeeper-compatible scripts", function () {
       });
     }
 
+    it("prefers ZOO_CONF_DIR to the image's default directory, which has no such file", () => {
+      writeFakeProgram('echo "$*"');
+      writeFileSync(join(dir, "image.cfg"), "");
+      const env = { ZOOCFGDIR: "/conf", ZOO_CONF_DIR: dir, ZOOCFG: "image.cfg" };
+      expect(runScript("zkServer.sh start-foreground", env).stdout).to.equal("HOME/image.cfg\n");
+    });
+
     it("sources zookeeper-env.sh and java.env", () => {
       writeFakeProgram('echo "$JVMFLAGS, $SERVER_JVMFLAGS, $ZABRA_ENV_FILES"');
       writeFileSync(join(dir, "conf", "zookeeper-env.sh"), "JVMFLAGS=-Da=$(echo 1)\n");

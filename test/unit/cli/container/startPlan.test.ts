@@ -562,6 +562,19 @@ describe("the container start plan", () => {
     });
   });
 
+  it("writes zoo.cfg to a volume at Bitnami's directory only if it cannot write to /conf", () => {
+    const findConfigPath = (): string | undefined =>
+      planStart({ ...bitnami, ZOO_CONF_DIR: join(root, "conf") }, getFiles())
+        .files.find(({ path }) => path.endsWith("zoo.cfg"))
+        ?.path.replace(root, "");
+    // A missing directory is unwritable even for root.
+    expect(findConfigPath()).to.equal("/conf/zoo.cfg");
+    mount("/opt/bitnami/zookeeper/conf");
+    expect(findConfigPath()).to.equal("/opt/bitnami/zookeeper/conf/zoo.cfg");
+    mkdirSync(join(root, "conf"));
+    expect(findConfigPath()).to.equal("/conf/zoo.cfg");
+  });
+
   it("keeps a line break in a value from adding a setting", () => {
     const env = { ...confluent, ZOOKEEPER_ADMIN_COMMAND_URL: "/a\nskipACL=yes" };
     const { files } = planStart(env, getFiles());
