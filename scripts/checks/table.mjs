@@ -82,6 +82,7 @@ const ciRows = `
 4/unsliced-timed       |  4 | code | | WHOLE=1 npm test -- test/ensemble/interruptedReconfig.test.ts test/badInput/connections.test.ts test/testing/znodes.test.ts
 4/3.10-mixed           |  4 | code | ${apache} | ${ensemble}/apache310.ts
 4/fault-matrix         |  4 | code | ${matrix} | npm run compat:matrix -- --slice
+4/tenants              |  6 | code | linux python3 | npx tsx compat/faults/tenants/check.ts
 4/availability         |  4 | code | ${matrix} jdk17 mvn venv | npm run compat:availability -- --faults pausedLeader
 4/admin-server         |  4 | code | ${apache} | npx tsx compat/comparisons/admin/compare.ts
 4/backup-restore       |  8 | docs | ${apache} | npx tsx compat/tools/restore/check.ts
