@@ -35,6 +35,7 @@ const tenantsByTransport: Record<Transport, readonly Tenant[]> = {
   ws: [bobby, alice, anonymous],
   wss: [david, carol],
 };
+const minRequestsInFlight = 5;
 const stepTimeoutMs = 120_000;
 
 const { values: flags } = parseArgs({ options: { "no-poison": { type: "boolean", default: false } } });
@@ -208,13 +209,17 @@ async function checkLeaderKill(): Promise<string> {
   await runUnderLoad(() =>
     runWithStalledReaders(async () => {
       const leader = await ensemble.waitUntilFormed();
-      pendingCount = clients.reduce((sum, client) => sum + client.pendingCount, 0);
+      const hasRequestsInFlight = (): boolean => {
+        pendingCount = clients.reduce((sum, client) => sum + client.pendingCount, 0);
+        return pendingCount >= minRequestsInFlight;
+      };
+      await poll(hasRequestsInFlight, { timeoutMs: 30_000, intervalMs: 1 });
       await leader.kill();
       await ensemble.waitUntilFormed(ensemble.getMembersExcept(leader));
       await leader.start();
     }),
   );
-  assert.ok(pendingCount > 0, "no request was in flight when the leader was killed");
+  assert.ok(pendingCount >= minRequestsInFlight, `not exercised: only ${pendingCount} requests in flight`);
   assert.ok(getEpoch() > epoch, "no new leader was elected");
   return `the leader is killed with ${pendingCount} requests in flight, and rejoins`;
 }

@@ -44,6 +44,8 @@ export async function sendRandomRequests(client: TenantClient): Promise<void> {
     return client.multi([...new Set([getSecretZnode(client.options.tenant, valueSizes[0]), znode])]);
   };
   await Promise.all(Array.from({ length: randomInt(1, 5) }, sendRequest));
+  // Unlimited load would starve the slow readers and a restarting member on a small machine.
+  await sleep(randomInt(200));
 }
 
 /** Writes the tenant's largest znode and reads it back. */
