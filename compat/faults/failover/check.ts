@@ -53,6 +53,7 @@ const faults: Readonly<Record<string, LeaderFault>> = {
   // Detaches the host from the switch in one step. `hosts.isolate` blocks one link after another, and a
   // member that loses the leader long before the others is right to release its clients.
   partition: {
+    isSilent: true,
     inject: ({ sid }) => ip("link", "set", `v${sid}`, "nomaster"),
     clear: ({ sid }) => ip("link", "set", `v${sid}`, "master", "switch"),
   },

@@ -22,6 +22,11 @@ export function parseSettings(assignments: readonly string[] = []): Settings {
 }
 
 export interface LeaderFault {
+  /**
+   * Whether the same process returns. Such a fault outlasts `syncLimit`, because an earlier return is a false
+   * alarm, after which the next failover is as slow as in ZooKeeper.
+   */
+  readonly isSilent?: boolean;
   inject(leader: Member): Promise<void> | void;
   clear(leader: Member): Promise<void> | void;
 }
@@ -29,7 +34,11 @@ export interface LeaderFault {
 export const processFaults = {
   stop: { inject: (leader) => leader.stop(), clear: (leader) => leader.launch() },
   kill: { inject: (leader) => leader.kill(), clear: (leader) => leader.launch() },
-  freeze: { inject: (leader) => leader.signal("SIGSTOP"), clear: (leader) => leader.signal("SIGCONT") },
+  freeze: {
+    isSilent: true,
+    inject: (leader) => leader.signal("SIGSTOP"),
+    clear: (leader) => leader.signal("SIGCONT"),
+  },
 } as const satisfies Record<string, LeaderFault>;
 
 /** What one client saw of one failover, up to the return of the old leader. */
@@ -69,6 +78,11 @@ export class FailoverDriver {
     return [...this.#memberByWriter.keys()];
   }
 
+  get #syncLimitMs(): number {
+    const { tickTime, syncLimit }: Settings = { ...parseSettings(), ...this.#ensemble.options.settings };
+    return Number(tickTime) * Number(syncLimit);
+  }
+
   /** Gives every member except the leader its clients, and returns the leader. */
   async connectWriters(): Promise<Member> {
     const leader = await this.#waitUntilComplete();
@@ -95,6 +109,7 @@ export class FailoverDriver {
     await sleep(Math.random() * 1000);
     const startMs = performance.now();
     await fault.inject(leader);
+    const syncLimitEndMs = performance.now() + this.#syncLimitMs;
     await this.#ensemble.waitUntilFormed(this.#ensemble.voters.filter((voter) => voter !== leader));
     // Some libraries wait indefinitely for a frozen server, so the fault also ends if a client is stuck.
     const listWaitingWriters = this.#trackProgress();
@@ -105,6 +120,7 @@ export class FailoverDriver {
         .filter((writer) => !listWaitingWriters().includes(writer))
         .map((writer) => [writer, writer.getLongestGapMs(startMs)]),
     );
+    if (fault.isSilent === true) await sleep(Math.max(0, syncLimitEndMs - performance.now()));
     await fault.clear(leader);
     await this.#waitUntilComplete();
     await this.#waitForWrites();
