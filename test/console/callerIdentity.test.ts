@@ -16,7 +16,7 @@ const owners = { "/local": ["ip", local], "/remote": ["ip", remote], "/bob": ["d
 
 /**
  * The callers, which all connect over loopback. `address` is the identity for WebSockets and the audit log.
- * `commandAddress` is the identity of `Authorization: ip`, which follows ZooKeeper.
+ * `commandAddress` is the identity of `Authorization: ip`, which without the setting is ZooKeeper's.
  */
 const callers: readonly [
   useXForwardedFor: boolean,
@@ -32,11 +32,11 @@ const callers: readonly [
   [true, {}, local, local],
   [true, { "x-forwarded-for": remote }, remote, remote],
   [true, { "x-forwarded-for": `${local}, ${remote}` }, remote, remote],
-  [true, { "x-forwarded-for": `${remote}, ${local}` }, unknown, local],
-  [true, { "x-forwarded-for": "hidden" }, unknown, "hidden"],
-  [true, { "x-forwarded-for": local, "x-real-ip": remote }, unknown, local],
-  [true, { "x-real-ip": remote }, unknown, local],
-  [true, { forwarded: `for=${remote}` }, unknown, local],
+  [true, { "x-forwarded-for": `${remote}, ${local}` }, unknown, unknown],
+  [true, { "x-forwarded-for": "hidden" }, unknown, unknown],
+  [true, { "x-forwarded-for": local, "x-real-ip": remote }, unknown, unknown],
+  [true, { "x-real-ip": remote }, unknown, unknown],
+  [true, { forwarded: `for=${remote}` }, unknown, unknown],
 ];
 
 describe("the identity of an HTTP or WebSocket caller", () => {

@@ -330,7 +330,7 @@ describe("the console feed", () => {
       expect(feed.events.filter(({ kind }) => kind === "txn")).to.deep.equal([]);
     });
 
-  it("throttles wrong superuser passwords in the handshake", async () => {
+  it("throttles wrong superuser passwords in the handshake, but not other users", async () => {
     await startAdminServer(superDigestSetting);
     const client = await openClient();
     const guess = (): Promise<FeedReader> => openFeed(client, { digest: "super:guess" });
@@ -338,6 +338,7 @@ describe("the console feed", () => {
     const closeCodes = Array.from({ length: 10 }, async () => waitForCloseCode((await guess()).ws));
     expect(await Promise.race(closeCodes)).to.equal(1013);
     expect(server.warnings).to.include("AdminServer: wrong or refused logins: 1 from 127.0.0.1");
+    await (await openFeed(client, { digest: "alice:secret" })).waitForEvent("access");
   });
 
   it("requires AdminServer credentials for sensitive queries from remote clients", async () => {

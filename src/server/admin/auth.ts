@@ -113,16 +113,17 @@ export class AccessGuard {
 
   /**
    * Returns the identities that `addauth digest <credentials>` would give a client, or null if the caller has
-   * sent too many wrong passwords.
+   * sent too many wrong passwords of the superuser. Other users do not wait, because they can share a proxy.
    */
   async authenticateDigest(
     credentials: string,
     { name, clientAddress }: Caller,
     { access, tree }: { readonly access: AccessControl; readonly tree: Tree },
   ): Promise<readonly AuthId[] | null> {
-    const { clock } = this.#context;
+    const { clock, config } = this.#context;
+    const isSuperUserName = credentials.split(":")[0] === config.auth.superDigest?.split(":")[0];
     clock.update();
-    if (!(await this.#throttle.waitForAttempt(name, clock.monotonicMs))) return null;
+    if (isSuperUserName && !(await this.#throttle.waitForAttempt(name, clock.monotonicMs))) return null;
     clock.update();
     const connection = { remoteAddress: clientAddress, authIds: [], acls: tree };
     const result = access.authenticate("digest", Buffer.from(credentials), connection);

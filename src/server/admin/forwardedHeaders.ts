@@ -11,8 +11,8 @@ const unknownAddress = "0.0.0.0";
 /** The source of an HTTP request or a WebSocket. */
 export interface Caller {
   /**
-   * The address that `Authorization: ip` presents to an AdminServer command, as in ZooKeeper. It may be the
-   * address of a proxy, or come from a forged header.
+   * The address that `Authorization: ip` presents to an AdminServer command. As in ZooKeeper, it is the
+   * proxy's address without `useXForwardedFor`, and can come from a forged header with it.
    */
   readonly address: string;
   /**
@@ -60,9 +60,10 @@ export function identifyCaller(
   const isProxy = isLoopbackConnection && !isLocal && address === socketAddress;
   // A remote client is reported with a loopback address if it passed two local proxies, or forged a header.
   const isAddressKnown = isIP(address) !== 0 && isLoopbackAddress(address) === isLocal;
+  const clientAddress = !isLoopbackConnection ? socketAddress : isAddressKnown ? address : unknownAddress;
   return {
-    address,
-    clientAddress: !isLoopbackConnection ? socketAddress : isAddressKnown ? address : unknownAddress,
+    address: useXForwardedFor && isLoopbackConnection ? clientAddress : address,
+    clientAddress,
     name: isProxy ? `proxy at ${socketAddress}` : address,
     forwardedFor:
       reportedAddresses.length === 0 ? null : reportedAddresses.join(", ").slice(0, maxForwardedForLength),
