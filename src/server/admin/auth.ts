@@ -120,18 +120,20 @@ export class AccessGuard {
     { name, clientAddress }: Caller,
     { access, tree }: { readonly access: AccessControl; readonly tree: Tree },
   ): Promise<readonly AuthId[] | null> {
-    const { clock, config } = this.#context;
-    const isSuperUserName = credentials.split(":")[0] === config.auth.superDigest?.split(":")[0];
-    clock.update();
-    if (isSuperUserName && !(await this.#throttle.waitForAttempt(name, clock.monotonicMs))) return null;
-    clock.update();
+    const { clock } = this.#context;
     const connection = { remoteAddress: clientAddress, authIds: [], acls: tree };
     const result = access.authenticate("digest", Buffer.from(credentials), connection);
-    if (result.ok && result.isWrongSuperPassword === true) {
+    if (!result.ok) return [];
+    const isWrong = result.isWrongSuperPassword === true;
+    if (!isWrong && result.addedIds.every(({ scheme }) => scheme !== "super")) return result.addedIds;
+    clock.update();
+    if (!(await this.#throttle.waitForAttempt(name, clock.monotonicMs))) return null;
+    clock.update();
+    if (isWrong) {
       this.#failureLog.add(name);
       this.#throttle.recordFailure(name, clock.monotonicMs);
     }
-    return result.ok ? result.addedIds : [];
+    return result.addedIds;
   }
 
   async #authenticate(
