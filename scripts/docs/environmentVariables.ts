@@ -290,7 +290,11 @@ export const variableGroups: readonly VariableGroup[] = [
         "`yes`",
         "If `no`, the server does not start without `ZOO_ENABLE_AUTH` and users.",
       ],
-      ["ALLOW_EMPTY_PASSWORD", "none", "Replaces `ALLOW_ANONYMOUS_LOGIN`."],
+      [
+        "ALLOW_EMPTY_PASSWORD",
+        "none",
+        "The newer name of `ALLOW_ANONYMOUS_LOGIN`. If they differ, `no` applies.",
+      ],
       ["ZOO_ENABLE_AUTH", "`no`", "Requires clients to authenticate with SASL, if there are users."],
       ["ZOO_SERVER_USERS ZOO_SERVER_PASSWORDS", "none", "The users that clients can authenticate as."],
       ["ZOO_CLIENT_USER ZOO_CLIENT_PASSWORD", "none", "Credentials for `zkCli.sh` in the container."],

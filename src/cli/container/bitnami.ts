@@ -73,6 +73,7 @@ export function isBitnamiTlsOnly(variables: Variables): boolean {
 
 /** Adds the settings of Bitnami's variables. Returns the JAAS file's text, which is empty without SASL. */
 export function applyBitnamiVariables(variables: Variables, draft: ConfigDraft): string {
+  warnAboutMixedVersions(variables);
   draft.applyTable(bitnamiSettings);
   for (const [variable, key] of Object.entries(bitnamiFlags)) {
     const isEnabled = variables.getFlag(variable);
@@ -94,6 +95,16 @@ export function applyBitnamiVariables(variables: Variables, draft: ConfigDraft):
   return jaasText;
 }
 
+function warnAboutMixedVersions(variables: Variables): void {
+  const newerNames = bitnami2026Variables.filter((name) => variables.peek(name) !== undefined).join(" and ");
+  if (newerNames === "" || variables.peek("ALLOW_ANONYMOUS_LOGIN") === undefined) return;
+  variables.warnings.push(
+    `using the defaults of Bitnami's image of June 2026 because of ${newerNames}: the AdminServer needs ` +
+      "ZOO_ENABLE_ADMIN_SERVER, and a standalone TLS server has no plaintext port. To confirm this, remove " +
+      `ALLOW_ANONYMOUS_LOGIN. For the older defaults, remove ${newerNames}`,
+  );
+}
+
 function warnAboutDisabledFeature(variables: Variables, flag: string, names: readonly string[]): void {
   const presentNames = names.filter((name) => variables.get(name) !== undefined);
   if (presentNames.length > 0)
@@ -102,8 +113,12 @@ function warnAboutDisabledFeature(variables: Variables, flag: string, names: rea
 
 function applyClientAuth(variables: Variables, draft: ConfigDraft): string {
   const flag = "ZOO_ENABLE_AUTH";
+  // The variable has a name for each version of the scripts. If they disagree, "no" takes precedence.
   const anonymousFlag =
-    variables.peek("ALLOW_EMPTY_PASSWORD") === undefined ? "ALLOW_ANONYMOUS_LOGIN" : "ALLOW_EMPTY_PASSWORD";
+    variables.getFlag("ALLOW_ANONYMOUS_LOGIN") === false ||
+    variables.peek("ALLOW_EMPTY_PASSWORD") === undefined
+      ? "ALLOW_ANONYMOUS_LOGIN"
+      : "ALLOW_EMPTY_PASSWORD";
   const allowsAnonymous = variables.getFlag(anonymousFlag);
   const isEnabled = variables.getFlag(flag);
   const enableHint = `set ZOO_ENABLE_AUTH=yes, ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, or set ${anonymousFlag}=yes`;

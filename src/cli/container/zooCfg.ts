@@ -101,12 +101,14 @@ function isClientPortExplicit({ draft, literalLines }: Translation): boolean {
 export function warnAboutPlaintextPort(translation: Translation, id: string, variables: Variables): void {
   if (variables.getFlag("ZOO_TLS_CLIENT_ENABLE") !== true || isClientPortExplicit(translation)) return;
   const values = collectValues(translation);
-  const port = findLinePort(values, id) ?? values.get("clientPort");
+  const linePort = findLinePort(values, id);
+  const port = linePort ?? values.get("clientPort");
   if (port === undefined) return;
   const remedy =
-    getMemberIds([...values.keys()]).length > 1
-      ? "mount a zoo.cfg that has no client port in clientPort or in the server.N lines"
-      : "set ZOO_ADMIN_SERVER_ADDRESS=127.0.0.1, which selects the defaults of Bitnami's image of June 2026";
+    linePort !== undefined || isBitnamiTlsOnly(variables) || getMemberIds([...values.keys()]).length > 1
+      ? "mount a zoo.cfg that has the TLS settings, and no client port in clientPort or in the server.N lines"
+      : "set ZOO_ADMIN_SERVER_ADDRESS=127.0.0.1, which selects the defaults of Bitnami's image of June 2026, " +
+        "and disables the AdminServer unless you set ZOO_ENABLE_ADMIN_SERVER=yes";
   variables.warnings.push(
     `port ${port} accepts plaintext clients despite ZOO_TLS_CLIENT_ENABLE; to close it, ${remedy}`,
   );

@@ -495,6 +495,7 @@ describe("the container start plan", () => {
     ],
     [{ ZOO_ENABLE_AUHT: "yes", ZOO_SERVER_USERS: "u", ZOO_SERVER_PASSWORDS: "p" }, /is not enabled/],
     [{ ALLOW_ANONYMOUS_LOGIN: "no" }, /authentication is not enabled/],
+    [{ ALLOW_ANONYMOUS_LOGIN: "no", ALLOW_EMPTY_PASSWORD: "yes" }, /ALLOW_ANONYMOUS_LOGIN forbids anonymous/],
     [{ ALLOW_EMPTY_PASSWORD: "no" }, /ALLOW_EMPTY_PASSWORD forbids anonymous clients/],
     [{ ALLOW_EMPTY_PASSWORD: "yes", ZOO_ENABLE_AUTH: "yes" }, /there are no users/],
   ];
@@ -528,6 +529,8 @@ describe("the container start plan", () => {
       [{ ...newer, ZOO_PORT_NUMBER: "2182" }, true, null],
       [{ ...tls, ...bitnami }, true, /port 2182 accepts plaintext.*ZOO_ADMIN_SERVER_ADDRESS=127.0.0.1/],
       [{ ...tls, ...newer, ...members }, true, /port 2182 accepts plaintext.*mount a zoo.cfg/],
+      [{ ...tls, ...newer, ZOO_SERVERS: "server.1=a:1:2;2182" }, true, /accepts plaintext.*mount a zoo.cfg/],
+      [{ ...tls, ...newer, ALLOW_ANONYMOUS_LOGIN: "yes" }, false, /because of ALLOW_EMPTY_PASSWORD/],
     ];
     for (const [env, isOpen, warning] of portCases)
       it(`${isOpen ? "opens" : "closes"} the plaintext port with ${JSON.stringify(env)}`, () => {
