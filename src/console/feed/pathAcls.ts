@@ -12,9 +12,8 @@ export const maxPathLength = 1000;
 export type PathAcls = readonly (readonly ACL[])[];
 
 /**
- * Returns the ACLs of the existing znodes along a path. Clients can watch any string, even one without a
- * slash, so the walk starts at the root and stops at the first missing znode. The result cannot be cached by
- * zxid, because a multi can replace an ancestor between two of its operations.
+ * Returns the ACLs of the existing znodes along a path. The result cannot be cached by zxid, because a multi
+ * can replace an ancestor between two of its operations.
  *
  * @param tree Undefined while the server is not serving requests.
  * @param deletedAcl The ACL of a znode that is being deleted.
@@ -25,40 +24,25 @@ export function getPathAcls(
   deletedAcl?: readonly ACL[],
 ): PathAcls | null {
   if (tree === undefined || path.length > maxPathLength) return null;
-  const ancestorAcls = getAncestorAcls(tree, path);
-  const node = tree.find(path);
-  const acls = node === noNode ? ancestorAcls : appendAcl(ancestorAcls, tree.getAcl(node));
-  return deletedAcl === undefined ? acls : appendAcl(acls, deletedAcl);
+  const acls = new Set(deletedAcl === undefined ? [] : [deletedAcl]);
+  let node = tree.find(path);
+  if (node === noNode) node = tree.find(findNearestAncestor(tree, path));
+  for (; node !== noNode; node = tree.getParent(node)) acls.add(tree.getAcl(node));
+  return [...acls];
 }
 
-function getAncestorAcls(tree: Tree, path: string): PathAcls {
-  let acls: PathAcls = [tree.getAcl(tree.find("/"))];
-  for (
-    let slashIndex = path.indexOf("/", 1);
-    slashIndex > 0;
-    slashIndex = path.indexOf("/", slashIndex + 1)
-  ) {
-    const node = tree.find(path.slice(0, slashIndex));
-    if (node === noNode) break;
-    acls = appendAcl(acls, tree.getAcl(node));
-  }
-  return acls;
-}
-
-/** Returns the nearest existing ancestor of a path, or an empty string if only the root exists. */
+/**
+ * Returns the nearest existing ancestor of a path, or an empty string if only the root exists. Clients can
+ * watch any string, even one without a slash. Each lookup hashes a whole path, so this is a binary search.
+ */
 export function findNearestAncestor(tree: Tree, path: string): string {
-  let ancestorPath = "";
-  for (
-    let slashIndex = path.indexOf("/", 1);
-    slashIndex > 0;
-    slashIndex = path.indexOf("/", slashIndex + 1)
-  ) {
-    if (tree.find(path.slice(0, slashIndex)) === noNode) break;
-    ancestorPath = path.slice(0, slashIndex);
-  }
-  return ancestorPath;
-}
-
-function appendAcl(acls: PathAcls, acl: readonly ACL[]): PathAcls {
-  return acls.includes(acl) ? acls : [...acls, acl];
+  const ancestorLengths = [0];
+  for (let index = path.indexOf("/", 1); index > 0; index = path.indexOf("/", index + 1))
+    ancestorLengths.push(index);
+  let [existing, missing] = [0, ancestorLengths.length];
+  // The parent usually exists.
+  for (let middle = missing - 1; middle > existing; middle = (existing + missing) >> 1)
+    if (tree.find(path.slice(0, ancestorLengths[middle])) === noNode) missing = middle;
+    else existing = middle;
+  return path.slice(0, ancestorLengths[existing]);
 }

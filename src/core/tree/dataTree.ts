@@ -148,6 +148,11 @@ export class TreeReader {
     return this.nodes.getChildCount(ref);
   }
 
+  /** Returns `noNode` for the root. */
+  getParent(ref: NodeRef): NodeRef {
+    return this.nodes.names.getParent(ref);
+  }
+
   getAcl(ref: NodeRef): readonly ACL[] {
     return this.acls.get(this.nodes.aclId.get(ref));
   }

@@ -103,7 +103,7 @@ export class AccessGuard {
 
   /**
    * Returns whether credentials pass `verifyCredentials` with the current ACL of `/`. Does not throttle, so
-   * pass a password only after `verifyCredentials` has accepted it.
+   * pass a password only for a caller that was authorized until now.
    */
   isAuthorized(authorization: string, caller: Caller, certificateIds: readonly AuthId[]): boolean {
     const credentials = parseCredentials(authorization);
@@ -132,7 +132,7 @@ export class AccessGuard {
     if (isWrong) {
       this.#failureLog.add(name);
       this.#throttle.recordFailure(name, clock.monotonicMs);
-    }
+    } else this.#throttle.recordSuccess(name);
     return result.addedIds;
   }
 
