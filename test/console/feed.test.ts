@@ -330,16 +330,6 @@ describe("the console feed", () => {
       expect(feed.events.filter(({ kind }) => kind === "txn")).to.deep.equal([]);
     });
 
-  it("uses credentials from the time of free access once the ACL of / is restricted", async () => {
-    await startAdminServer("clientPortAddress=0.0.0.0", superDigestSetting);
-    const client = await openClient();
-    const feed = await openFeed(client, { login: "digest super:test" });
-    await feed.waitForEvent("server");
-    await client.execute(requests.setACL("/", encodeAcl([1, "world", "anyone"])));
-    await feed.waitForEvent("access", ({ login }) => login === "given");
-    expect(await feed.query({ what: "configuration" })).to.not.have.property("error");
-  });
-
   it("throttles wrong superuser passwords in the handshake, but not other users", async () => {
     await startAdminServer(superDigestSetting);
     const client = await openClient();

@@ -29,7 +29,7 @@ export class FeedAccess {
   readonly #guard: AccessGuard;
   readonly #peer: WebSocketPeer;
   readonly #isExempt: boolean;
-  /** The AdminServer credentials, if they were accepted or came from a caller that already had access. */
+  /** The AdminServer credentials, if they were accepted. */
   #adminCredentials: string | null = null;
   /** The ACL of `/` on which `adminState` is based, or null if the state must be evaluated again. */
   #rootAcl: readonly ACL[] | null = null;
@@ -55,10 +55,7 @@ export class FeedAccess {
 
   /** Verifies AdminServer credentials. Resolves to the reason they were rejected, or null. */
   async authenticateAdmin(credentials: string): Promise<string | null> {
-    if (this.adminState === "free") {
-      this.#adminCredentials = credentials;
-      return null;
-    }
+    if (this.adminState === "free") return null;
     const { caller, certificates } = this.#peer;
     const rejection = await this.#guard.verifyCredentials(credentials, caller, certificates);
     this.#adminCredentials = rejection === null ? credentials : null;

@@ -103,7 +103,7 @@ export class AccessGuard {
 
   /**
    * Returns whether credentials pass `verifyCredentials` with the current ACL of `/`. Does not throttle, so
-   * pass a password only for a caller that was authorized until now.
+   * pass a password only after `verifyCredentials` has accepted it.
    */
   isAuthorized(authorization: string, caller: Caller, certificateIds: readonly AuthId[]): boolean {
     const credentials = parseCredentials(authorization);

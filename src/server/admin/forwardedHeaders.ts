@@ -20,7 +20,7 @@ export interface Caller {
    * choose it, and never gets the address of a local proxy.
    */
   readonly clientAddress: string;
-  /** The client's address for log messages, or `proxy at <address>` if only the proxy's address is known. */
+  /** `clientAddress` for log messages and throttling, or `proxy at <address>` if that is unknown. */
   readonly name: string;
   /** Client addresses reported by a proxy, exactly as sent, or null if there are none. */
   readonly forwardedFor: string | null;
@@ -57,14 +57,13 @@ export function identifyCaller(
     isLoopbackAddress(formatJavaAddress(part) ?? ""),
   );
   const isLocal = isLoopbackConnection && headers["forwarded"] === undefined && isForwardedLocally;
-  const isProxy = isLoopbackConnection && !isLocal && address === socketAddress;
   // A remote client is reported with a loopback address if it passed two local proxies, or forged a header.
   const isAddressKnown = isIP(address) !== 0 && isLoopbackAddress(address) === isLocal;
   const clientAddress = !isLoopbackConnection ? socketAddress : isAddressKnown ? address : unknownAddress;
   return {
     address: useXForwardedFor && isLoopbackConnection ? clientAddress : address,
     clientAddress,
-    name: isProxy ? `proxy at ${socketAddress}` : address,
+    name: clientAddress === unknownAddress ? `proxy at ${socketAddress}` : clientAddress,
     forwardedFor:
       reportedAddresses.length === 0 ? null : reportedAddresses.join(", ").slice(0, maxForwardedForLength),
     isLoopbackConnection,

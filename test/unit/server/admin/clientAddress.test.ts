@@ -41,6 +41,7 @@ describe("identifyCaller", () => {
         isLocal: false,
         isLoopbackConnection: false,
         clientAddress: "10.0.0.7",
+        name: "10.0.0.7",
       });
   });
 });
