@@ -8,7 +8,7 @@ describe("the ACLs along a path", () => {
   let tree: DataTree;
 
   beforeEach(() => {
-    tree = new DataTree({ digestEnabled: true, extendedTypesEnabled: false }, 1);
+    tree = new DataTree({ digestEnabled: true, extendedTypesEnabled: false, emulate353TTLNodes: false }, 1);
     for (let level = 1; level <= depth; level++)
       tree.create("/a".repeat(level), null, getAcl(level), 0n, -1, BigInt(level), 0n);
   });
