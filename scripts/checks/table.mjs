@@ -115,7 +115,7 @@ const ciRows = `
 4/pods                 |  4 | docs | bwrap ${hosts} python3 | npx tsx compat/deployments/deploy/cluster.ts --most 10000
 4/test-slow            | 25 | docs | | npm test -- --only-slow
 
-5/fuzz                 | 14 | code | | npm run fuzz -- --frames 300000
+5/fuzz                 | 14 | code | | ZABRA_TEST_POISON=1 npm run fuzz -- --frames 300000
 5/fuzz-text            |  7 | code | | npm run fuzz:text -- --seed 1 --inputs 40
 5/helper-lint          | 10 | code | venv go ${apache} | compat/tools/testing/lint/run
 5/simulated-disk       | 14 | code | | SEEDS=25 npm test -- test/simulation/disk.test.ts
@@ -143,7 +143,7 @@ function formatNightlyRows(share, diffMinutes, diffSeeds) {
   const locks = `${hosts} jdk17 mvn venv go | npx tsx compat/faults/locks/check.ts`;
   return `
 # A background check gets little CPU time while a foreground check is busy.
-fuzz/frames                  | 330 | code | | npm run fuzz -- --frames ${scale(10_000_000)}
+fuzz/frames                  | 330 | code | | ZABRA_TEST_POISON=1 npm run fuzz -- --frames ${scale(10_000_000)}
 fuzz/text                    | 330 | code | | npm run fuzz:text -- --inputs ${scale(20_000)}
 disk/simulated               | 330 | code | | SEEDS=${scale(300)} npm test -- test/simulation/disk.test.ts --timeout 1800000
 simulate/seeds               | 330 | code | | npm run simulate -- --count ${scale(2000)}
