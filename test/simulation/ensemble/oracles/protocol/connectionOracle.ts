@@ -197,6 +197,8 @@ export class ConnectionOracle {
     master.recordCase("truncations");
     // A deposed leader does not know what its successor has committed with another quorum.
     if (this.epoch < history.newestEpoch) return;
+    // An observer master can be behind a former follower, whose log no quorum needs once it is an observer.
+    if (this.#endpoints.leader === null && !learner.isVoter(learner.sid)) return;
     let zxid = history.getLastTxnZxid(this.#proposedZxid);
     while (zxid > retainedZxid && history.getProposal(zxid)?.outcome === null)
       zxid = history.getLastTxnZxid(zxid - 1n);
