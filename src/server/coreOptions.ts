@@ -21,6 +21,7 @@ type RuntimeOptionName =
   | "sasl"
   | "auditLog"
   | "traceMask"
+  | "getStalledMs"
   | "hooks"
   | "isUnlistedObserver"
   | "maxEndedSessions"

@@ -108,6 +108,8 @@ export interface ServerOptions extends SessionOptions, LimitOptions, ThrottleOpt
   readonly traceMask?: () => bigint;
   /** Threshold, in ms, at which a request is logged as slow. Disabled if Infinity. */
   readonly slowRequestMs: number;
+  /** Returns for how much of the last `periodMs` the process was paused or its event loop was blocked. */
+  readonly getStalledMs?: (periodMs: number) => number;
   /** Whether ensemble members check ACLs before passing a write to the leader. */
   readonly enableEagerAclCheck: boolean;
   /** Whether ensemble members serve every read as if it were preceded by a sync. */

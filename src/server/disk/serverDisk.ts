@@ -29,6 +29,7 @@ import type { Log } from "../log/logger.ts";
 import type { ServerContext, StateMachines } from "../runtime/context.ts";
 import type { FlushScheduler } from "../runtime/flushScheduler.ts";
 import type { Lifecycle } from "../runtime/lifecycle.ts";
+import { minStallMs } from "../runtime/pauseMonitor.ts";
 import type { ServerClock } from "../runtime/time/clock.ts";
 import { StartupTimer } from "../runtime/time/startupMetrics.ts";
 import type { Autopurge } from "./autopurge.ts";
@@ -72,12 +73,18 @@ export class ServerDisk implements StorageListener {
   #measuredMs = Infinity;
   /** The zxid of the last log sync in each role. The log may be truncated between two roles. */
   readonly #syncedZxidByCore = new WeakMap<object, bigint>();
+  readonly #getStalledMs: (periodMs: number) => number;
 
-  /** @param diskBackend The modules for on-disk storage. Null if all data is kept in memory. */
+  /**
+   * @param diskBackend The modules for on-disk storage. Null if all data is kept in memory.
+   * @param getStalledMs Returns for how much of the last `periodMs` the event loop was stalled.
+   */
   constructor(
     { config, log, clock, lifecycle, flusher, stateMachines }: ServerContext,
     diskBackend: DiskBackend | null,
+    getStalledMs: (periodMs: number) => number,
   ) {
+    this.#getStalledMs = getStalledMs;
     this.#diskBackend = diskBackend;
     this.fileSystem = diskBackend?.fileSystem ?? null;
     this.#openLogs = diskBackend === null ? undefined : new diskBackend.OpenLogs();
@@ -93,7 +100,8 @@ export class ServerDisk implements StorageListener {
         : diskBackend.createStorage(
             config,
             this,
-            (elapsedMs) => {
+            (measuredMs) => {
+              const elapsedMs = measuredMs < minStallMs ? measuredMs : this.#subtractStalls(measuredMs);
               diskBackend.recordSyncDuration(elapsedMs, config.disk, stateMachines, log);
               if (elapsedMs > config.disk.fsyncWarningThresholdMs)
                 this.slowSyncs = [...this.slowSyncs, { timeMs: monotonicMs(), elapsedMs }].slice(
@@ -167,9 +175,26 @@ export class ServerDisk implements StorageListener {
 
   // ---- log ---------------------------------------------------------------------------------------------
 
-  /** How long the oldest pending log sync has been running, in ms; 0 if there is none. */
+  /** How long the oldest pending log sync has been running, in ms and without stalls; 0 if there is none. */
   get pendingSyncMs(): number {
-    return this.#openLogs?.pendingSyncMs ?? 0;
+    const pendingMs = this.#openLogs?.pendingSyncMs ?? 0;
+    return pendingMs < minStallMs ? pendingMs : Math.max(0, pendingMs - this.#getStalledMs(pendingMs));
+  }
+
+  /**
+   * Returns a lower bound for the duration of a sync that has just completed. The disk may have finished at
+   * any time during an event-loop stall, so a stall is no evidence of a slow disk.
+   */
+  #subtractStalls(measuredMs: number): number {
+    const stalledMs = Math.min(measuredMs, this.#getStalledMs(measuredMs));
+    const thresholdMs = this.#config.fsyncWarningThresholdMs;
+    if (measuredMs > thresholdMs && measuredMs - stalledMs <= thresholdMs)
+      this.#log.warn(
+        { elapsedMs: Math.trunc(measuredMs), stalledMs: Math.trunc(stalledMs) },
+        `writes were delayed because this server was paused or busy for about ${Math.trunc(stalledMs)} ms; ` +
+          "check for CPU throttling, swapping and long garbage collections",
+      );
+    return measuredMs - stalledMs;
   }
 
   onSynced(lastZxid: bigint, transactionCount: number): void {

@@ -51,7 +51,7 @@ export class PauseMonitor {
 const minPollIntervalMs = 50;
 const maxPollIntervalMs = 250;
 /** Stalls shorter than this are normal and cannot cause sessions to expire. */
-const minStallMs = 100;
+export const minStallMs = 100;
 const maxRetainedStalls = 32;
 
 /** An event-loop stall. The duration is an upper bound. */
@@ -59,6 +59,14 @@ export interface Stall {
   /** How long ago the stall ended. Not a timestamp, because the server's clock has another origin. */
   readonly ageMs: number;
   readonly durationMs: number;
+}
+
+/** Returns for how much of the last `periodMs` the event loop may have been stalled. */
+export function sumStallsWithin(stalls: readonly Stall[], periodMs: number): number {
+  return stalls.reduce(
+    (totalMs, { ageMs, durationMs }) => totalMs + Math.max(0, Math.min(durationMs, periodMs - ageMs)),
+    0,
+  );
 }
 
 /**

@@ -23,6 +23,7 @@ type SampledServerOptions = Required<
     | "sessionServerId"
     | "isUnlistedObserver"
     | "hooks"
+    | "getStalledMs"
     // Not sampled, because leases are disabled only in test servers with a frozen clock.
     | "sessionLeases"
     | "prep"

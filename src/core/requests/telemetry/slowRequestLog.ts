@@ -17,13 +17,14 @@ const flushMergeWindowMs = 10;
 const maxFlushes = 1000;
 
 /** The phase in which a request spent most of its time. */
-type RequestPhase = "queue" | "disk" | "quorum" | "reply";
+type RequestPhase = "queue" | "disk" | "quorum" | "reply" | "pause";
 
 const phaseDescriptions: Readonly<Record<RequestPhase, string>> = {
   queue: "most of the time was spent waiting for earlier requests",
   disk: "most of the time was spent waiting for the disk",
   quorum: "most of the time was spent waiting for other servers",
   reply: "the reply was large or the client was slow to read it",
+  pause: "this server was paused or busy with other work",
 };
 
 /**
@@ -65,14 +66,15 @@ export class SlowRequestLog {
     const { role } = this.#state;
     const syncedMs = role.kind === "alone" ? nowMs : clamp(this.#findSyncTimeMs(zxid), preparedMs, nowMs);
     const isLearner = role.kind === "learner";
-    const durationByPhase: Readonly<Record<RequestPhase, number>> = isLearner
-      ? { queue: 0, disk: 0, quorum: nowMs - receivedMs, reply: 0 }
-      : { queue: preparedMs - receivedMs, disk: syncedMs - preparedMs, quorum: nowMs - syncedMs, reply: 0 };
+    const durationByPhase = isLearner
+      ? { queue: 0, disk: 0, quorum: nowMs - receivedMs }
+      : { queue: preparedMs - receivedMs, disk: syncedMs - preparedMs, quorum: nowMs - syncedMs };
     const phases = ["disk", "quorum", "queue"] as const;
     const phase = phases.reduce((longestPhase, candidate) =>
       durationByPhase[candidate] > durationByPhase[longestPhase] ? candidate : longestPhase,
     );
-    this.#report(connection, requestType, getTxnPaths(op), nowMs - receivedMs, phase, {
+    const cause = this.#findCause(phase, durationByPhase[phase], nowMs - receivedMs);
+    this.#report(connection, requestType, getTxnPaths(op), nowMs - receivedMs, cause, {
       zxid: formatHex(zxid),
     });
   }
@@ -90,7 +92,13 @@ export class SlowRequestLog {
   ): void {
     const elapsedMs = this.#state.clock.monotonicMs - receivedMs;
     if (elapsedMs >= this.thresholdMs)
-      this.#report(connection, type, peekRequestPaths(type, reader), elapsedMs, phase);
+      this.#report(
+        connection,
+        type,
+        peekRequestPaths(type, reader),
+        elapsedMs,
+        this.#findCause(phase, elapsedMs),
+      );
   }
 
   /**
@@ -104,7 +112,17 @@ export class SlowRequestLog {
 
   /** Logs a client that was slow to read more than a megabyte of buffered replies. */
   checkSlowReader(connection: ClientConnection, waitedMs: number): void {
-    if (waitedMs >= this.thresholdMs) this.#report(connection, null, [], waitedMs, "reply");
+    if (waitedMs >= this.thresholdMs)
+      this.#report(connection, null, [], waitedMs, this.#findCause("reply", waitedMs));
+  }
+
+  /**
+   * Returns `pause` if a stall can explain most of a phase. A stalled server does not notice that the disk,
+   * another server or the client has finished, so the time says nothing about them.
+   */
+  #findCause(phase: RequestPhase, phaseMs: number, requestMs = phaseMs): RequestPhase {
+    const stalledMs = this.#state.options.getStalledMs?.(requestMs) ?? 0;
+    return stalledMs > phaseMs / 2 ? "pause" : phase;
   }
 
   /** Returns the time at which the transaction reached this server's disk, or Infinity if it has not yet. */

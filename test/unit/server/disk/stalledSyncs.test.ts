@@ -1,0 +1,49 @@
+import fs from "node:fs";
+import { expect } from "chai";
+import { BuiltinStubs } from "../../../harness/builtinStubs.ts";
+import { RawClient } from "../../../harness/rawClient.ts";
+import { AdminTestServer } from "../admin/adminServer.ts";
+
+const delayMs = 1200;
+
+describe("the log messages about a slow write", function () {
+  this.timeout(60_000);
+  const stubs = new BuiltinStubs();
+  let server: AdminTestServer;
+  beforeEach(async () => {
+    server = await AdminTestServer.start(["fsync.warningthresholdms=400", "request.warningthresholdms=400"]);
+  });
+  afterEach(async () => {
+    stubs.restore();
+    await server.stop();
+  });
+
+  /** Creates a znode, whose sync is started by `startSync`, and returns the resulting warnings. */
+  async function write(startSync: (sync: () => void) => void): Promise<string> {
+    const client = await RawClient.openSession(server.port);
+    const warningCount = server.warnings.length;
+    stubs.wrap(fs, "fdatasync", (original, args) => startSync(() => original(...args)));
+    await client.create("/a");
+    client.close();
+    return server.warnings.slice(warningCount).join("\n");
+  }
+
+  it("do not blame the disk if the event loop was blocked", async () => {
+    let pendingSyncMs = Infinity;
+    const warnings = await write((sync) => {
+      sync();
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs);
+      ({ pendingSyncMs } = server.server.healthSources.disk);
+    });
+    expect(warnings).not.to.match(/fsync|disk/);
+    expect(warnings).to.match(/writes were delayed because this server was paused/);
+    expect(warnings).to.match(/slow request: \d+ ms; this server was paused/);
+    expect(pendingSyncMs).to.be.below(delayMs);
+    expect(server.server.healthSources.disk.slowSyncs).to.deep.equal([]);
+  });
+
+  it("blame the disk if the sync was slow", async () => {
+    const warnings = await write((sync) => setTimeout(sync, 2 * delayMs));
+    expect(warnings).to.include("fsync-ing the write ahead log took").and.include("waiting for the disk");
+  });
+});
