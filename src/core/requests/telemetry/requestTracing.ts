@@ -1,5 +1,6 @@
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode, opCodeName } from "../../../../protocol/opcodes.ts";
+import { parseSizeScanPath } from "../../../../protocol/records/sizeScan.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import { getRequestKind, RequestDispatcher } from "../pipeline/requestDispatcher.ts";
@@ -55,9 +56,15 @@ export class RequestSampler {
     const kind = getRequestKind(type);
     const isWrite = kind === "write";
     const payloadBytes = isWrite ? bodyBytes : Math.max(0, connection.out.totalBytes - outputStart);
+    // An operator who measures the tree must not displace the clients that are being investigated.
+    const isSizeScan = type === OpCode.getData && parseSizeScanPath(paths[0] ?? null) !== null;
     // Skip client writes on an unlisted observer, which rejects them. Its write statistics come from the
     // ensemble's transactions instead.
-    if (type !== OpCode.ping && (isWrite ? options.isUnlistedObserver !== true : kind === "read"))
+    if (
+      type !== OpCode.ping &&
+      !isSizeScan &&
+      (isWrite ? options.isUnlistedObserver !== true : kind === "read")
+    )
       traffic.add(connection, paths, isWrite, sampleWeight, payloadBytes, clock.monotonicMs);
     traffic.endSample(clock.monotonicMs, traceMask !== 0n);
   }
