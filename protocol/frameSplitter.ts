@@ -11,8 +11,11 @@ export interface FrameListener {
    * but a view keeps the whole array alive, so copy any small range that you retain.
    */
   onFrame(bytes: Uint8Array, start: number, end: number): boolean;
-  /** Reports an invalid frame length. The stream is unusable, and no more frames are delivered. */
-  onBadLength(length: number): void;
+  /**
+   * Reports an invalid frame length. The stream is unusable, and no more frames are delivered. `received` is
+   * the input after the length prefix that has already arrived, and is valid only during the call.
+   */
+  onBadLength(length: number, received?: Uint8Array): void;
   /**
    * Called with each length prefix before validation, because the prefix may be a four-letter command. Return
    * true to take over the stream (see `takeHeld`). May be called more than once for the same prefix.
@@ -187,7 +190,7 @@ export class FrameSplitter {
       }
       if (length < 0 || length > this.#maxFrameBytes) {
         this.end();
-        this.#sink.onBadLength(length);
+        this.#sink.onBadLength(length, bytes.subarray(offset + 4, end));
         return end;
       }
       if (end - offset - 4 < length) return offset;

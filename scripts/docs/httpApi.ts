@@ -172,7 +172,11 @@ ${formatTable(
     ["`live` or `ready`", "The result, as a boolean."],
     ["`codes`", "A stable [code](health-checks.md#codes) for each problem."],
     ["`reasons`", "A description of each problem, in the same order."],
-    ["`warnings`", "Only if there are [warnings](health-checks.md#warnings): the `code` and `text` of each."],
+    [
+      "`warnings`",
+      "Only if there are [warnings](health-checks.md#warnings): the `code` and `text` of each, and the " +
+        "`reason` of a `client_reconnecting`.",
+    ],
     [
       "`possibleDataLoss`",
       "Only with `no_leader`: whether the election lacks a vote because data may be lost.",

@@ -51,6 +51,18 @@ describe("the console feed", () => {
     await server.stop();
   });
 
+  it("reports a client that keeps reconnecting", async () => {
+    await startAdminServer("jute.maxbuffer=1000");
+    for (let count = 0; count < 5; count++) {
+      const client = await openClient();
+      client.submit(requests.setData("/zookeeper", "x".repeat(1000)));
+      await client.nextFrame();
+    }
+    const feed = await openFeed(await openClient());
+    const { concerns } = await feed.waitForEvent("server");
+    expect(concerns.join()).to.match(/at 127\.0\.0\.1 keeps reconnecting.* setData request for \/zookeeper /);
+  });
+
   it("reports server status, metrics and the steps of each transaction", async () => {
     await startAdminServer();
     const consoleClient = await openClient();

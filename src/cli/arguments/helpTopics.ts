@@ -252,8 +252,8 @@ export const commandTopics: Readonly<
     group: "monitor",
     notes: [
       "The command queries /readyz on the AdminServer, or /livez with --live, and prints the reasons if the " +
-        "check fails. The server must respond within one second. A server in read-only mode is reported " +
-        "as not ready, although /readyz returns 200.",
+        "check fails. The server must respond within one second. A server in read-only mode or without " +
+        "any client port is reported as not ready, although /readyz returns 200.",
       "Without --port, the command queries the client port instead if the AdminServer is disabled or has " +
         "no fixed port. The port is not fixed if admin.serverPort is 0, or if it is not set and the " +
         "console is enabled, as it is by default without a zoo.cfg. In these cases, --host requires " +

@@ -1,4 +1,5 @@
 import type { HealthCondition } from "../health/healthcheckCommand.ts";
+import { getReconnectAdvice } from "./reconnectAdvice.ts";
 import type { Finding } from "./reportFormat.ts";
 
 type Advice = Pick<Finding, "kind" | "weight" | "loss" | "next">;
@@ -13,7 +14,7 @@ function createOutageAdvice(next: string): Advice {
 }
 
 /** Has every health code and warning, so that the doctor cannot miss a problem that /readyz reports. */
-const adviceByCode: Readonly<Record<HealthCondition["code"], Advice>> = {
+const adviceByCode: Readonly<Record<Exclude<HealthCondition["code"], "client_reconnecting">, Advice>> = {
   starting: createOutageAdvice("wait for the server to start"),
   loading: createOutageAdvice("wait until the data is loaded"),
   damaged: { kind: "server", weight: "todo", loss: "unknown", next: runOnHost },
@@ -113,14 +114,17 @@ export function checkHealthConditions(
   countedCodes: ConditionCodes = [],
 ): Finding[] {
   const codes = conditions.map(({ code }) => code);
-  const getAdvice = (code: HealthCondition["code"]): Advice => {
+  const getAdvice = ({ code, reason, isWarning }: HealthCondition): Advice => {
+    if (code === "client_reconnecting") return getReconnectAdvice(reason);
     if (code === "clients_not_served" && codes.includes("read_only")) return localSessionsAdvice;
     // A later release may have more codes.
-    return Object.hasOwn(adviceByCode, code) ? adviceByCode[code] : createOutageAdvice(runOnHost);
+    if (Object.hasOwn(adviceByCode, code)) return adviceByCode[code];
+    return { kind: "server", weight: isWarning === true ? "note" : "todo", loss: "unknown", next: runOnHost };
   };
-  return conditions.flatMap(({ code, text }, index) => {
+  return conditions.flatMap((condition, index) => {
+    const { code, text } = condition;
     if (explainedCodes.includes(code)) return [];
-    const finding = { ...getAdvice(code), cause: text };
+    const finding = { ...getAdvice(condition), cause: text };
     return countedCodes.includes(code) || codes.indexOf(code) < index
       ? { ...finding, weight: "note" }
       : finding;

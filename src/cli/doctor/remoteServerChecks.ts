@@ -98,27 +98,33 @@ function checkServer(
         "on the quorum and election ports, in both directions"
       : null;
   const codes = conditions.map(({ code }) => code);
+  const serverFindings = findings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` }));
   // A leader with leaderServes=no is meant to reject clients.
-  if (error === null || (codes.includes("clients_not_served") && isReady(codes)))
-    return findings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` }));
+  if (error === null || (codes.includes("clients_not_served") && isReady(codes))) return serverFindings;
   // A server that has reported its role accepts this kind of connection.
   const closeHint =
     wasClosed === true && status.row.role === null
-      ? "the server closes new connections, so it may have reached a connection limit or " +
+      ? "the cause is unknown, because the server closes new connections without a response. It may have " +
+        "reached a connection limit or " +
         (usesTls ? "reject your client certificate; " : "require TLS. For a TLS port, add --tls; otherwise, ")
       : "";
+  // Most warnings, such as slow fsyncs or another client's errors, do not explain a rejected connection.
+  const isCause = (index: number): boolean =>
+    conditions[index].isWarning !== true || conditions[index].code === "clients_rejected";
+  const causes = findings.filter((_, index) => isCause(index));
   return [
     {
       kind: "server",
       weight: "refused",
-      cause: `${server} does not accept clients: ${findings.map(({ cause }) => cause).join("; ") || error}`,
+      cause: `${server} does not accept clients: ${causes.map(({ cause }) => cause).join("; ") || error}`,
       loss: "none detected, but this server is unavailable to clients",
       next:
         partitionHint ??
-        findings[0]?.next ??
+        causes[0]?.next ??
         closeHint +
           "run zabra doctor <zoo.cfg> on that server's host, and check the most recent entries in the server log",
     },
+    ...serverFindings.filter((_, index) => !isCause(index)),
   ];
 }
 

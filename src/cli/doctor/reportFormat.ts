@@ -7,6 +7,7 @@ import type { RepairPlan } from "./repair.ts";
 /** The machine-readable category of a finding. */
 export type FindingKind =
   | "certificate"
+  | "client"
   | "clock"
   | "configuration"
   | "damaged-log"
@@ -104,7 +105,10 @@ export function formatVerdict({ name, findings, state, lockOwner }: Diagnosis): 
       : `${name} could not be verified.${inUseSuffix}`;
   if (nonBlockingCount > 0)
     return `${name} is usable${stateSuffix}, but ${formatProblemCount(nonBlockingCount)} should be fixed.${inUseSuffix}`;
-  return `${name} is healthy${stateSuffix}.${inUseSuffix}`;
+  const clientSuffix = findings.some(({ kind }) => kind === "client")
+    ? ", but a client keeps reconnecting"
+    : "";
+  return `${name} is healthy${stateSuffix}${clientSuffix}.${inUseSuffix}`;
 }
 
 /** Returns whether any finding requires action. */

@@ -11,6 +11,7 @@ import type {
   ServerConfig,
 } from "../../server/config/serverConfig.ts";
 import { readStoreFile } from "../../server/net/clientTlsStores.ts";
+import type { DisconnectCode } from "../../server/runtime/disconnects.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
 import { parseSrvrResponse } from "../../util/srvrResponse.ts";
@@ -32,6 +33,9 @@ type HealthcheckCommand = Extract<Command, { kind: "healthcheck" }>;
 const responseTimeoutMs = 1000;
 /** Error message for a server that accepts the connection but does not respond. */
 const timeoutMessage = `timed out after ${responseTimeoutMs} ms; the server is hung or overloaded`;
+const noClientPortMessage =
+  "the server has no client port, so clients cannot connect; set clientPort or secureClientPort. " +
+  "To check a member that is only meant to vote, query /readyz or use --live";
 /** Upper bound on the length of a /readyz or `srvr` response. */
 const maxResponseLength = 64 * 1024;
 
@@ -39,6 +43,10 @@ const maxResponseLength = 64 * 1024;
 export interface HealthCondition {
   readonly code: HealthCode | WarningCode;
   readonly text: string;
+  /** Set for a warning, which affects neither readiness nor writes. */
+  readonly isWarning?: boolean;
+  /** See `HealthWarning`. */
+  readonly reason?: DisconnectCode | undefined;
 }
 
 /** The result of a health check and the message to print. */
@@ -255,10 +263,16 @@ function evaluateHealth(url: string, response: HealthResponse, config: ServerCon
   const state = url.endsWith("livez") ? "live" : "ready";
   // /readyz reports a read-only server as ready, for load balancers. Treat it as unhealthy here, because
   // rolling restarts wait on this command and must not proceed without a leader.
-  const isHealthy = response.isHealthy && !response.isReadOnly;
+  // /readyz also passes without a client port, so that Kubernetes can roll such a voter.
+  const lacksClientPort = state === "ready" && clientPort === -1 && secureClientPort === -1;
+  const isHealthy = response.isHealthy && !response.isReadOnly && !lacksClientPort;
   return {
     isHealthy,
-    message: [isHealthy ? state : `not ${state}`, ...reasons].join("\n"),
+    message: [
+      isHealthy ? state : `not ${state}`,
+      ...reasons,
+      ...(lacksClientPort ? [noClientPortMessage] : []),
+    ].join("\n"),
     leaderless: getLeaderlessState(response),
     lastLeaseDisconnect: response.lastLeaseDisconnect,
     conditions: response.conditions,
@@ -342,7 +356,12 @@ export function parseHealthResponse(body: string): HealthResponse | null {
     conditions: [
       ...knownCodes.map((code, index) => ({ code, text: String(reasons[index]) })),
       ...(Array.isArray(warnings)
-        ? warnings.map((warning) => ({ code: warning?.code, text: String(warning?.text) }))
+        ? warnings.map((warning) => ({
+            code: warning?.code,
+            text: String(warning?.text),
+            isWarning: true,
+            reason: warning?.reason,
+          }))
         : []),
     ],
     role: String(fields.get("role")),

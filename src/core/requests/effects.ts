@@ -28,5 +28,7 @@ export interface Effects {
    * `ZooKeeperServer.onGssResult`.
    */
   callGssapi(connection: ClientConnection, step: GssStep): void;
+  /** Called after a large list was written. `bodyBytes` is the size of the reply without its header. */
+  onLargeList?(connection: ClientConnection, type: number, path: string, bodyBytes: number): void;
   report(report: LogMessage): void;
 }

@@ -2,7 +2,11 @@ import { Socket } from "node:net";
 import type { Duplex, Writable } from "node:stream";
 import { FrameSplitter, type FrameListener } from "../../../protocol/frameSplitter.ts";
 import { minSharedBytes } from "../../../protocol/immutableBytes.ts";
-import type { ClientConnection, ConnectionOrigin } from "../../core/requests/clients/clientConnection.ts";
+import {
+  DisconnectReason,
+  type ClientConnection,
+  type ConnectionOrigin,
+} from "../../core/requests/clients/clientConnection.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { clearInterval, monotonicMs, setInterval } from "../../node/realTime.ts";
 import { disableWritev, getWriteQueueBytes } from "../../node/runtimeInternals.ts";
@@ -103,7 +107,10 @@ export interface ClientSocketDeps {
     command: ClientCommand,
     argument: Uint8Array,
   ): Generator<string, string> | null;
-  onBadLength(connection: ClientConnection, length: number): void;
+  /** @param received The start of the frame, as far as it has arrived. */
+  onBadLength(connection: ClientConnection, length: number, received: Uint8Array): void;
+  /** Called with the request after which more than a mebibyte of output is waiting to be flushed. */
+  onLargeOutput(connection: ClientConnection, request: Uint8Array): void;
   /** Called when the client has drained an output backlog that began at `sinceMs` (monotonic clock). */
   onOutputDrained(connection: ClientConnection, sinceMs: number): void;
   /** Called when the socket is closed. */
@@ -284,13 +291,18 @@ export class ClientSocket implements FrameListener, InputReceiver {
   onFrame(bytes: Uint8Array, start: number, end: number): boolean {
     this.#isAwaitingReply = true;
     const shouldContinue = this.#deps.core.handleFrame(this.connection, bytes, start, end);
-    if (this.connection.out.totalBytes > outputHighWaterMarkBytes) this.#isPausedByOutput = true;
+    if (this.connection.out.totalBytes > outputHighWaterMarkBytes) this.#onLargeOutput(bytes, start, end);
     if (this.connection.outstandingCount >= this.#yieldThreshold) this.#yieldToOthers();
     return shouldContinue && !this.#isPausedByOutput && !this.#isYielding;
   }
 
-  onBadLength(length: number): void {
-    this.#deps.onBadLength(this.connection, length);
+  #onLargeOutput(bytes: Uint8Array, start: number, end: number): void {
+    this.#isPausedByOutput = true;
+    this.#deps.onLargeOutput(this.connection, bytes.subarray(start, end));
+  }
+
+  onBadLength(length: number, received: Uint8Array = emptyBuffer): void {
+    this.#deps.onBadLength(this.connection, length, received);
   }
 
   /** Detects four-letter commands, which are valid only before a ConnectRequest. */
@@ -352,7 +364,7 @@ export class ClientSocket implements FrameListener, InputReceiver {
     if (out.length === 0 || this.#socket.destroyed) return;
     if (this.#socket.writableLength > this.#deps.maxOutboundBytes) {
       out.replaceBuffer(0);
-      this.#deps.close(this.connection, "client is not reading its replies");
+      this.#deps.close(this.connection, DisconnectReason.unreadReplies);
       return this.destroy();
     }
     const queue = this.#isSecure ? writeTlsParts : writeParts;

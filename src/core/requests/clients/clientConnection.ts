@@ -23,6 +23,18 @@ export const DisconnectReason = {
   sessionRejected: "unknown or expired session, or invalid session password",
   roleEnded: "the role is over",
   serverStopping: "server is stopping",
+  invalidFrameLength: "invalid frame length",
+  frameTooShort: "frame too short for a request header",
+  unknownRequestType: "unknown request type",
+  authFailed: "authentication failed",
+  saslFailed: "SASL authentication failed",
+  authRequired: "authentication required",
+  laterZxid: "client has seen a later zxid",
+  unreadReplies: "client is not reading its replies",
+  idleTimeout: "idle timeout",
+  clientReconnected: "client reconnected",
+  closedByClient: "closed by client",
+  localSessionExpired: "session expired",
 } as const;
 
 /** A request that is waiting for its session's earlier writes to commit, or for a read barrier. */

@@ -109,7 +109,7 @@ export class ConnectionManager {
       if (connection.phase === "closed" || connection.expiryMs > this.#state.clock.monotonicMs) continue;
       count++;
       if (connection.session === null) this.#state.metrics.counters.sessionlessConnectionsExpired.add(1);
-      this.close(connection, "idle timeout");
+      this.close(connection, DisconnectReason.idleTimeout);
     }
   }
 

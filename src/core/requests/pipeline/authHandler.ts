@@ -6,7 +6,7 @@ import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { isWithinAuthIdLimits, mergeAuthIds, type AuthId } from "../../auth/authId.ts";
 import type { GssAction, GssResult } from "../../auth/sasl/gssapi.ts";
 import type { SaslDecision } from "../../auth/sasl/negotiation.ts";
-import type { ClientConnection } from "../clients/clientConnection.ts";
+import { DisconnectReason, type ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply, frameLengthBytes } from "../clients/replySender.ts";
 import type { CoreContext } from "../coreContext.ts";
 
@@ -50,7 +50,7 @@ export class AuthHandler {
         `${packet.scheme?.slice(0, 100) ?? "null"}${this.#getSchemeHint(packet.scheme)}`,
     );
     if (result.ok || result.isSilent !== true) this.#reply(connection, xid, ErrorCode.AUTHFAILED);
-    this.#server.connections.close(connection, "authentication failed");
+    this.#server.connections.close(connection, DisconnectReason.authFailed);
   }
 
   handleSasl(connection: ClientConnection, xid: number, reader: JuteReader): void {
@@ -95,13 +95,13 @@ export class AuthHandler {
       connection.out.writeBuffer(decision.token);
       this.#finishReply(connection, mark);
     }
-    if (decision.shouldClose) this.#server.connections.close(connection, "SASL authentication failed");
+    if (decision.shouldClose) this.#server.connections.close(connection, DisconnectReason.saslFailed);
   }
 
   /** Rejects a request because authentication is required and the connection is not authenticated. */
   rejectUnauthenticated(connection: ClientConnection, xid: number): void {
     this.#reply(connection, xid, ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH);
-    this.#server.connections.close(connection, "authentication required");
+    this.#server.connections.close(connection, DisconnectReason.authRequired);
   }
 
   /**

@@ -131,7 +131,7 @@ export class Committer {
     this.#reply(proposal, connection);
     if (connection.stale) return;
     if (proposal.requestType === OpCode.closeSession)
-      return connections.close(connection, "closed by client");
+      return connections.close(connection, DisconnectReason.closedByClient);
     const { pendingRequests } = this.#server;
     const readCount = pendingRequests.reads;
     this.#readHandler.drain(connection);

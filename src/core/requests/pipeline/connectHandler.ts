@@ -4,7 +4,7 @@ import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { generateSessionPassword } from "../../jvm/sessionPassword.ts";
-import type { ClientConnection } from "../clients/clientConnection.ts";
+import { DisconnectReason, type ClientConnection } from "../clients/clientConnection.ts";
 import { isPasswordValid, readHandshake } from "../clients/connectCodec.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
 import type { CoreContext } from "../coreContext.ts";
@@ -67,6 +67,7 @@ export class ConnectHandler {
     if (handshake === null) return this.#server.connections.close(connection, "malformed ConnectRequest");
     if (this.#server.stopped) return this.#server.connections.close(connection, "server is shutting down");
     const { request, readOnly } = handshake;
+    connection.requestedSessionId = request.sessionId;
     const { connectionWeights } = this.#server.options;
     const tokenCost = getConnectCost(
       connectionWeights,
@@ -95,7 +96,7 @@ export class ConnectHandler {
           ours: formatHex(this.#server.lastProcessedZxid),
         },
       });
-      return this.#server.connections.close(connection, "client has seen a later zxid");
+      return this.#server.connections.close(connection, DisconnectReason.laterZxid);
     }
     if (request.sessionId === 0n && !this.#server.memory.admitSession())
       return this.#server.connections.close(connection, "memory limit reached");
@@ -178,12 +179,11 @@ export class ConnectHandler {
     if (isForeignSession || (role.kind === "readOnly" && timeouts.has(sessionId)))
       return connections.close(connection, globalSessionRejectedReason);
     this.#server.metrics.counters.connectionRevalidateCount.add(1);
-    connection.requestedSessionId = sessionId;
     const previous = sessions.get(sessionId)?.connection ?? null;
-    if (previous !== null) connections.close(previous, "client reconnected");
+    if (previous !== null) connections.close(previous, DisconnectReason.clientReconnected);
     if (!isPasswordValid(password, generateSessionPassword(sessionId)))
       return connectResponder.reject(connection);
-    this.disconnectSession(sessionId, "client reconnected");
+    this.disconnectSession(sessionId, DisconnectReason.clientReconnected);
     connection.sessionId = sessionId;
     this.#pendingResumes.set(sessionId, connection);
     const request = { sessionId, timeoutMs: connection.sessionTimeoutMs, canHoldRequests: true };

@@ -7,7 +7,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import { CreateRequest } from "../../../../protocol/records/client.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { sessionExpiryMessages } from "../../logMessage.ts";
-import type { ClientConnection } from "../clients/clientConnection.ts";
+import { DisconnectReason, type ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
 import type { CoreContext } from "../coreContext.ts";
 import type { ExpiryListener, Session, UpgradeableSessionTracker } from "../sessions/sessionTracker.ts";
@@ -54,7 +54,7 @@ export class LocalSessionHandler implements ExpiryListener<ClientConnection> {
     const mark = beginReply(connection.out, xid, lastProcessedZxid, ErrorCode.OK);
     endReply(connection.out, mark);
     replies.completeReply(connection, mark, xid, type, metrics.ops.get(type), receivedMs, false);
-    connections.close(connection, "closed by client");
+    connections.close(connection, DisconnectReason.closedByClient);
   }
 
   /**
@@ -70,7 +70,7 @@ export class LocalSessionHandler implements ExpiryListener<ClientConnection> {
     });
     const { connection } = session;
     this.sessions.remove(session);
-    if (connection !== null) this.#server.connections.close(connection, "session expired");
+    if (connection !== null) this.#server.connections.close(connection, DisconnectReason.localSessionExpired);
   }
 
   /**

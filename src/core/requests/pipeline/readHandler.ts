@@ -67,8 +67,9 @@ class ReadExecutor {
    * slow.
    */
   #recordListSize(bytes: number, connection: ClientConnection, type: number, path: string): void {
-    if (this.#expensiveReads.chargeList(bytes))
-      this.#server.recorder.slowLog.checkListReply(connection, type, path);
+    if (!this.#expensiveReads.chargeList(bytes)) return;
+    this.#server.recorder.slowLog.checkListReply(connection, type, path);
+    this.#server.effects.onLargeList?.(connection, type, path, bytes);
   }
 
   /** Counts the bytes of a read for the per-namespace metrics. */
@@ -185,8 +186,8 @@ class ReadExecutor {
     const start = out.length;
     const bytes = this.#tree.writeChildren(ref, out);
     this.#lastChildNamesLength = bytes;
-    this.#recordListSize(out.length - start, connection, OpCode.getChildren, path);
     if (shouldWriteStat) this.#tree.writeStat(ref, out);
+    this.#recordListSize(out.length - start, connection, OpCode.getChildren, path);
     this.#recordRead(path, bytes);
     return ErrorCode.OK;
   }

@@ -5,7 +5,7 @@ import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { Slab } from "../../../util/slabAllocator.ts";
 import type { GssResult } from "../../auth/sasl/gssapi.ts";
 import { OpCodeTable } from "../../opCodeTable.ts";
-import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
+import { DisconnectReason, HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply, frameLengthBytes, replyHeaderBytes } from "../clients/replySender.ts";
 import type { CoreContext } from "../coreContext.ts";
 import { maxHeldRequests } from "../limits/outstandingAndLargeRequests.ts";
@@ -74,7 +74,7 @@ export class RequestDispatcher {
     } = this.#server;
     const writes = this.#writes;
     const readHandler = this.#readHandler;
-    if (reader.remaining < 8) return connections.close(connection, "frame too short for a request header");
+    if (reader.remaining < 8) return connections.close(connection, DisconnectReason.frameTooShort);
     const xid = reader.readInt();
     const type = reader.readInt();
     connections.touch(connection);
@@ -237,6 +237,6 @@ export class RequestDispatcher {
     endReply(connection.out, mark);
     stats.recordResponse(connection.stats, replyHeaderBytes - frameLengthBytes);
     replies.scheduleFlush(connection);
-    connections.close(connection, "unknown request type");
+    connections.close(connection, DisconnectReason.unknownRequestType);
   }
 }

@@ -2,6 +2,7 @@ import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { getHotPaths, getTopClients } from "../../../core/metrics/trafficReport.ts";
 import { findListablePath } from "../../../core/requests/listablePath.ts";
 import type { ZooKeeperServer } from "../../../core/requests/zooKeeperServer.ts";
+import type { SessionHistory } from "../../runtime/sessionHistory.ts";
 import { toJsonFields } from "../json.ts";
 import type { Command } from "./commandDefinition.ts";
 
@@ -11,7 +12,7 @@ export const trafficCommands: readonly Command[] = [
     description:
       "Lists the paths on which this server's clients caused the most load in the last five minutes. " +
       "Without credentials, a znode that is not publicly listable is attributed to its nearest listable " +
-      "ancestor. Specific to Zabra.",
+      "ancestor. Size scans, as by `du`, do not count as load. Specific to Zabra.",
     response: {
       description:
         "`seconds` (the period) and the totals `reads`, `writes`, `read_bytes` and `written_bytes`. The " +
@@ -29,17 +30,27 @@ export const trafficCommands: readonly Command[] = [
     names: ["top_clients"],
     description:
       "Lists this server's clients that caused the most load in the last five minutes, and those that hold " +
-      "the most connections and watches. Specific to Zabra.",
+      "the most connections, watches and ephemeral znodes. Size scans, as by `du`, do not count as load. " +
+      "Specific to Zabra.",
     response: {
       description:
         "`seconds` (the period) and the totals `reads`, `writes`, `read_bytes` and `written_bytes`. The " +
         "arrays `addresses` and `sessions` have up to 20 elements each, with `address`, the same four " +
         "counts, and `session` for a session. To show leaks, `most_connections` lists up to 20 addresses with " +
-        "their open `connections`, and `most_watches` up to 20 sessions with `session`, `address` and `watches`.",
+        "their open `connections`, and `most_watches` up to 20 sessions with `session`, `address` and " +
+        "`watches`. `most_ephemerals` lists up to 20 sessions of the whole ensemble with `session`, " +
+        "`address` and `ephemerals`. Its `address` is null unless the session is or was connected to this " +
+        "server. `disconnects` has the number of connections that have ended since the server started, by " +
+        "[reason](health-checks.md#disconnect-reasons).",
     },
     runWhenServing(view, { context }) {
       const { core } = context.stateMachines;
-      return toJsonFields({ ...getTopClients(view), ...(core === null ? {} : getTopResourceUsers(core)) });
+      return toJsonFields({
+        ...getTopClients(view),
+        ...(core === null ? {} : getTopResourceUsers(core)),
+        most_ephemerals: core === null ? [] : getTopEphemeralOwners(core, context.sessionHistory),
+        disconnects: Object.fromEntries(context.getHealthSources().clients.disconnects?.countByCode ?? []),
+      });
     },
   },
 ];
@@ -69,4 +80,20 @@ function getTopResourceUsers({ connections, watches }: ZooKeeperServer): {
       .slice(0, maxResourceUsers)
       .map(({ sessionId, address, count }) => ({ session: formatHex(sessionId), address, watches: count })),
   };
+}
+
+/** Returns the sessions that own the most ephemeral znodes. Every member knows the owners in the ensemble. */
+function getTopEphemeralOwners(
+  { tree, sessions }: ZooKeeperServer,
+  history: SessionHistory,
+): { session: string; address: string | null; ephemerals: number }[] {
+  return Array.from(tree.getEphemeralOwners(), (id) => ({ id, count: tree.getEphemeralCount(id) }))
+    .filter(({ count }) => count > 0)
+    .sort((a, b) => b.count - a.count)
+    .slice(0, maxResourceUsers)
+    .map(({ id, count }) => ({
+      session: formatHex(id),
+      address: (sessions.get(id)?.connection ?? history.findLastConnection(id))?.origin.remoteAddress ?? null,
+      ephemerals: count,
+    }));
 }

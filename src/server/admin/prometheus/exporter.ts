@@ -125,6 +125,7 @@ interface ScrapeSource {
   getHealth(): HealthResponse;
   getCertificateExpiries(): CertificateExpiries;
   getUsageByLimit(): UsageByLimit;
+  getDisconnectCounts(): Iterable<readonly [reason: string, count: number]>;
   /**
    * Number of times the member has repaired its data. Null or absent if the server is not an ensemble member.
    */
@@ -146,6 +147,7 @@ export function* scrape(source: ScrapeSource): Generator<string> {
   const metrics = source.getMetrics();
   if (metrics !== null) yield* renderMetrics(metrics);
   yield* renderHealth(source.getHealth(), source.getCertificateExpiries());
+  yield formatLabeledSamples(healthMetrics.disconnectsTotal, "reason", [...source.getDisconnectCounts()]);
   const repairCount = source.getRepairCount?.() ?? null;
   if (repairCount !== null) yield formatSingleSample(healthMetrics.repairs, repairCount);
   yield formatSingleSample(healthMetrics.buildInfo, 1, { version: getPackageVersion() });
@@ -296,6 +298,7 @@ export function addMetricsRoute(
     getHealth: () => getReadiness(context.getHealthSources()),
     getCertificateExpiries: () => context.getHealthSources().getCertificateExpiries(),
     getUsageByLimit: () => context.getHealthSources().memoryMonitor.getUsageByLimit(),
+    getDisconnectCounts: () => context.getHealthSources().clients.disconnects?.countByCode ?? [],
     getRepairCount: () => stateMachines.peer?.repairCount ?? null,
     gcMonitor,
   };

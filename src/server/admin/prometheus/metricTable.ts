@@ -20,6 +20,10 @@ export const healthMetrics = {
     description: "1 if the [warning](health-checks.md#warnings) in the `code` label is active, otherwise 0.",
     help: "Warnings reported by /readyz (1 if active)",
   }),
+  disconnectsTotal: define("counter", "zabra_disconnects_total", "zabra", {
+    description: "Client connections that have ended, by [`reason`](health-checks.md#disconnect-reasons).",
+    help: "Client connections that have ended, by reason",
+  }),
   repairs: define("gauge", "zabra_repairs", "zabra", {
     description: "Times that this member has repaired its corrupt data. Not reported by a standalone server.",
     help: "Number of times this member has repaired its corrupt data",

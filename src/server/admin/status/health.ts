@@ -12,13 +12,16 @@ import {
 } from "../../../core/metrics/healthChecks.ts";
 import { getRoleName } from "../../../core/metrics/serverView.ts";
 import type { MemoryState } from "../../../core/requests/limits/lowMemory.ts";
+import { findListablePath } from "../../../core/requests/listablePath.ts";
 import { monotonicMs, wallMs } from "../../../node/realTime.ts";
 import type { ServerContext } from "../../runtime/context.ts";
+import type { DisconnectTracker } from "../../runtime/disconnectTracker.ts";
 import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import { getPackageVersion } from "../../runtime/productVersion.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";
 import {
   getHealthWarnings,
+  getReconnectWarnings,
   type ClientRejection,
   type HealthWarning,
   type SlowSync,
@@ -27,7 +30,11 @@ import {
 /** The components from which server health is computed. Reading them is cheap and has no side effects. */
 export interface HealthSources {
   readonly context: Pick<ServerContext, "clock" | "config" | "lifecycle" | "stateMachines">;
-  readonly clients: { readonly address: ServerAddress; readonly lastRejection?: ClientRejection | null };
+  readonly clients: {
+    readonly address: ServerAddress;
+    readonly lastRejection?: ClientRejection | null;
+    readonly disconnects?: Pick<DisconnectTracker, "countByCode" | "getLoops">;
+  };
   readonly unlistedObserver?: { readonly waitingReason: string | null } | undefined;
   readonly disk: { readonly pendingSyncMs: number; readonly slowSyncs?: readonly SlowSync[] };
   /** Tells when the connection to another member was lost, if it has not voted since. */
@@ -117,7 +124,7 @@ export function getReadiness(sources: HealthSources, isPublic = false): HealthRe
     connectivity: inputs.connectivity,
     falseAlarm: stateMachines.peer?.falseAlarm ?? null,
     certificateExpiries: sources.getCertificateExpiries(),
-  });
+  }).concat(checkClients(sources, isPublic));
   const response = {
     ready: isReady(reasonFields.codes),
     ...reasonFields,
@@ -128,6 +135,17 @@ export function getReadiness(sources: HealthSources, isPublic = false): HealthRe
   if (disconnect === null) return response;
   const ageMs = Math.round(clock.monotonicMs - disconnect.timeMs);
   return { ...response, lastLeaseDisconnect: { ageMs, cause: disconnect.cause } };
+}
+
+/** Reveals no more than `top_clients` and `hot_paths` do without credentials. */
+function checkClients(sources: HealthSources, isPublic: boolean): HealthWarning[] {
+  const { core } = sources.context.stateMachines;
+  // The client port reveals no addresses, and `zabra observe` requires credentials for those commands.
+  const isRedacted = isPublic || sources.unlistedObserver !== undefined;
+  return getReconnectWarnings(
+    sources.clients.disconnects?.getLoops() ?? [],
+    isRedacted ? null : (path) => (core === null ? null : findListablePath(path, core)),
+  );
 }
 
 /** Returns the response to the four-letter command `hlth`. Any client can read it, so it names no files. */

@@ -6,6 +6,8 @@ import {
   type Connectivity,
   type FalseAlarm,
 } from "../../../core/metrics/healthChecks.ts";
+import { describeDisconnect, type DisconnectCode } from "../../runtime/disconnects.ts";
+import { loopWindowMs, minLoopDisconnects, type ReconnectLoop } from "../../runtime/disconnectTracker.ts";
 
 /** Stable identifiers for problems that affect neither readiness nor whether a write succeeds. */
 export const warningCodes = [
@@ -14,13 +16,16 @@ export const warningCodes = [
   "voters_missing",
   "certificate_expiring",
   "leader_timeout_raised",
+  "client_reconnecting",
 ] as const;
 export type WarningCode = (typeof warningCodes)[number];
 
 export interface HealthWarning {
   readonly code: WarningCode;
-  /** Any client can read this text, so it names no files and no addresses. */
+  /** In the response to `hlth`, which any client can read, this text names no files, addresses or znodes. */
   readonly text: string;
+  /** Present only with the code `client_reconnecting`. */
+  readonly reason?: DisconnectCode;
 }
 
 /** A client connection that the server closed because of a limit. */
@@ -88,4 +93,23 @@ export function getHealthWarnings(inputs: WarningInputs): HealthWarning[] {
       });
   }
   return warnings;
+}
+
+/**
+ * Returns a warning for each client that keeps reconnecting.
+ *
+ * @param toVisiblePath See `describeDisconnect`. If null, the warnings name neither addresses nor paths.
+ */
+export function getReconnectWarnings(
+  loops: readonly ReconnectLoop[],
+  toVisiblePath: ((path: string) => string | null) | null,
+): HealthWarning[] {
+  return loops.map((loop) => ({
+    code: "client_reconnecting",
+    text:
+      `a client${toVisiblePath === null ? "" : ` at ${loop.address}`} keeps reconnecting (at least ` +
+      `${minLoopDisconnects} times in ${loopWindowMs / 60_000} minutes, last ` +
+      `${Math.round(loop.ageMs / 1000)} s ago): ${describeDisconnect(loop, toVisiblePath ?? (() => null))}`,
+    reason: loop.code,
+  }));
 }

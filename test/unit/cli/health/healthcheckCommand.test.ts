@@ -85,6 +85,20 @@ describe("zabra healthcheck", () => {
     expect(url).to.equal("/livez?format=json");
   });
 
+  it("fails for a member without any client port, but not for a TLS-only member or with --live", async () => {
+    await writeFile(join(dir, "myid"), "1");
+    const lines = [`dataDir=${dir}`, `admin.serverPort=${port}`, "initLimit=5", "syncLimit=5"];
+    for (const id of [1, 2, 3]) lines.push(`server.${id}=127.0.0.1:288${id}:388${id}`);
+    handleRequest = createHandler({ serverId: 1, clientPort: -1 });
+    const [code, text] = await runCheckWithConfig(lines);
+    expect(code).to.equal(1);
+    expect(text).to.match(/^not ready\nthe server has no client port/);
+    expect(await runCheckWithConfig(lines, { live: true })).to.deep.equal([0, "live\n"]);
+    handleRequest = createHandler({ serverId: 1, clientPort: -1, secureClientPort: 2281 });
+    const tlsLines = [...lines, "secureClientPort=2281", `ssl.keyStore.location=${join(dir, "myid")}`];
+    expect(await runCheckWithConfig(tlsLines)).to.deep.equal([0, "ready\n"]);
+  });
+
   it("requires --port when --host is given and the AdminServer is disabled", async () => {
     const lines = [`dataDir=${dir}`, "clientPort=2181", "admin.enableServer=false"];
     const [code, text] = await runCheckWithConfig(lines, { host: "127.0.0.1" });

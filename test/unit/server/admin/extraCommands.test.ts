@@ -1,6 +1,7 @@
 import { expect } from "chai";
+import { formatSizeScanPath } from "../../../../protocol/records/sizeScan.ts";
 import type { HttpResponse } from "../../../harness/httpClient.ts";
-import { encodeCreateBody, RawClient } from "../../../harness/rawClient.ts";
+import { CreateFlags, encodeCreateBody, RawClient } from "../../../harness/rawClient.ts";
 import { AdminTestServer } from "./adminServer.ts";
 
 const createOpCode = 1;
@@ -86,6 +87,29 @@ describe("AdminServer commands not in ZooKeeper 3.9", () => {
       { session: `0x${watcher.sessionId.toString(16)}`, address: "127.0.0.1", watches: 3 },
     ]);
     for (const client of [idleClient, watcher]) client.close();
+  });
+
+  it("report the owners of the most ephemerals in top_clients", async () => {
+    const [owner, leaker] = await connectClients(2);
+    await owner.create("/owned", "", CreateFlags.ephemeral);
+    for (const path of ["/leak1", "/leak2"]) await leaker.create(path, "", CreateFlags.ephemeral);
+    leaker.close();
+    expect(await readJson(server.request("/commands/top_clients"))).to.deep.include({
+      most_ephemerals: [
+        { session: `0x${leaker.sessionId.toString(16)}`, address: "127.0.0.1", ephemerals: 2 },
+        { session: `0x${owner.sessionId.toString(16)}`, address: "127.0.0.1", ephemerals: 1 },
+      ],
+    });
+    owner.close();
+  });
+
+  it("do not count size scans as load", async () => {
+    const [operator] = await connectClients(1);
+    for (let i = 0; i < 200; i++) await operator.getData(formatSizeScanPath({ root: "/", cursor: 0 }));
+    operator.close();
+    const { sessions } = (await readJson(server.request("/commands/top_clients"))) as { sessions: unknown[] };
+    expect(JSON.stringify(sessions)).not.to.include(operator.sessionId.toString(16));
+    expect((await server.request("/commands/hot_paths")).body).not.to.include("zabra:sizes");
   });
 
   it("require authentication to set, but not to read, log_level", async () => {

@@ -82,6 +82,7 @@ class SocketFixture implements ClientSocketDeps {
   touch(): void {}
   close(): void {}
   onBadLength(): void {}
+  onLargeOutput(): void {}
   onOutputDrained(): void {}
   onClose(): void {}
   getArgumentBytes = (): number => 0;

@@ -32,6 +32,7 @@ function renderMetrics(
     getMetrics: () => metrics,
     getHealth: () => healthStatus,
     getCertificateExpiries: () => certificateExpiries,
+    getDisconnectCounts: () => new Map([["client_dropped", 0]]),
     getRepairCount: () => 0,
     getUsageByLimit: () => new Map([["js_heap", { used: 1, limit: 2 }] as const]),
     gcMonitor,
