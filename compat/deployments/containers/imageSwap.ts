@@ -298,7 +298,7 @@ await checkSwap("official: serves existing data below a volume at /var/lib/zooke
 await checkSwap("Confluent: a first start without a volume warns once about anonymous volumes", async () => {
   await write(await up("zoo1", { environment: confluent }), "/written");
   const log = await run(["sh", "-c", "podman logs zoo1 2>&1"]);
-  assert.equal(log.match(/^warning: .*volumes: \[\/var\/lib\/zookeeper\/data, /gm)?.length, 1, log);
+  assert.equal(log.match(/anonymous volumes/g)?.length, 1, log);
 });
 
 await checkSwap("Confluent: members whose command computes the ID form one ensemble", async () => {

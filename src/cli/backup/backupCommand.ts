@@ -109,7 +109,7 @@ async function runBackupTask(
   if (!isExact && !isAdminUrl(source))
     return printMessage(
       "digest mismatch: the backup could not be verified, so older backups are retained; " +
-        `${charsetHint}. Otherwise, a data file was modified or belongs to another server; run zabra ` +
+        `a data file may have been modified or belong to another server; ${charsetHint}. Run zabra ` +
         `doctor ${quoteShellArg(source)}, and back up another member`,
     );
   if (!isExact)

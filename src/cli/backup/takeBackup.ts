@@ -27,7 +27,13 @@ import { formatMegabytes } from "../../util/byteSizes.ts";
 import { getErrorMessage, isError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
-import { findDataDir, hasLogs, loadDataDir, strictListener } from "../storedData/dataDirLoader.ts";
+import {
+  findDataDir,
+  findStorageDirs,
+  hasLogs,
+  loadDataDir,
+  strictListener,
+} from "../storedData/dataDirLoader.ts";
 import {
   downloadSnapshot,
   isAdminUrl,
@@ -228,10 +234,7 @@ async function captureFromDataDir(
         "use --logs to specify the dataLogDir from zoo.cfg",
       `If the server has no dataLogDir, pass --logs ${quoteShellArg(source)} to continue`,
     );
-  const sourceDirs = {
-    snapshots: snapshotDir,
-    logs: logs === undefined ? snapshotDir : ((await findDataDir(logs)) ?? logs),
-  };
+  const sourceDirs = await findStorageDirs(snapshotDir, logs);
   // A member's log directory is identified by its ID instead.
   const isMember = isLogDirectoryExpected((name) => existsSync(join(snapshotDir, name)));
   if (logs !== undefined && !isMember && !(await hasLogs(sourceDirs.logs))) {

@@ -9,16 +9,23 @@ import {
   wasUsed,
   type DataLocation,
 } from "./dataLocation.ts";
-import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
+import type { ContainerFiles } from "./mounts.ts";
 import type { Variables } from "./variables.ts";
 
-const reattachHint =
-  "Compose reattaches the anonymous volumes of Confluent's image only if the old container still exists, and " +
-  "the new image is the variant zabra:confluent or the same edit adds " +
-  "`volumes: [/var/lib/zookeeper/data, /var/lib/zookeeper/log]`, apart from paths that you already " +
-  "mount. If the old container is already removed or replaced, find its volumes with " +
-  "`docker volume ls --filter dangling=true`, mount them at those paths, and recreate this container with " +
-  "`docker compose up -d --renew-anon-volumes` and the name of its service";
+/** Returns the steps that bring back the anonymous volumes of Confluent's image. */
+function formatReattachHint({ variantImage }: ContainerFiles): string {
+  const recovery =
+    "find its volumes with `docker volume ls --filter dangling=true`, mount them at /var/lib/zookeeper/data " +
+    "and /var/lib/zookeeper/log, and recreate this container with " +
+    "`docker compose up -d --renew-anon-volumes` and the name of its service";
+  if (variantImage === "Confluent") return `If the old container had anonymous volumes, ${recovery}`;
+  return (
+    "Compose reattaches the anonymous volumes of Confluent's image only if the old container still exists, and " +
+    "the new image is the variant zabra:confluent or the same edit adds " +
+    "`volumes: [/var/lib/zookeeper/data, /var/lib/zookeeper/log]`, apart from paths that you already " +
+    `mount. If the old container is already removed or replaced, ${recovery}`
+  );
+}
 
 /** The file in Confluent's data directory that shows that Zabra has used the separate log directory. */
 export const logsInLogDirMarker = "logsInLogDir";
@@ -40,6 +47,7 @@ export function assertNoTemplate({ root }: ContainerFiles): void {
  * server starts without it, as in Confluent's image.
  */
 export function checkConfluentLogs(
+  files: ContainerFiles,
   { image, dataDir, dataLogDir }: DataLocation,
   variables: Variables,
 ): string[] {
@@ -62,18 +70,13 @@ export function checkConfluentLogs(
   if (hadServer && !hasLogs(dataDir) && variables.getFlag("ZABRA_ACCEPT_MISSING_LOGS") !== true)
     throw new ZabraError(
       `${dataDir}/version-2 exists but has no transaction logs, so all writes that are in no snapshot would be lost`,
-      `${reattachHint}. To start without those writes, set ZABRA_ACCEPT_MISSING_LOGS=true`,
+      `${formatReattachHint(files)}. To start without those writes, set ZABRA_ACCEPT_MISSING_LOGS=true`,
     );
   return [marker];
 }
 
-/** Warns on a first start if Confluent's image can have left the data in anonymous volumes. */
-export function warnAboutAnonymousVolumes(
-  files: ContainerFiles,
-  { dataDir }: DataLocation,
-  hasConfluentVariables: boolean,
-  warnings: string[],
-): void {
+/** Warns on a first start if a volume shows that Confluent's image kept the data in anonymous volumes. */
+export function warnAboutAnonymousVolumes(files: ContainerFiles, warnings: string[]): void {
   const { root, mountPoints, variantVolumes = [] } = files;
   const baseDir = join(root, "var/lib/zookeeper");
   const names = listDir(baseDir).filter((name) => name !== "lost+found");
@@ -86,8 +89,6 @@ export function warnAboutAnonymousVolumes(
   )
     warnings.push(
       `${baseDir} contains only the empty directories data and log. If Confluent's image used this volume, ` +
-        `the old data is in the anonymous volumes that it mounted there. ${reattachHint}`,
+        `the old data is in the anonymous volumes that it mounted there. ${formatReattachHint(files)}`,
     );
-  else if (hasConfluentVariables && !isOnUserVolume(files, dataDir))
-    warnings.push(`starting with an empty tree, because no data volume is mounted. ${reattachHint}`);
 }

@@ -202,7 +202,8 @@ export function selectLocation(candidates: readonly DataLocation[], warnings: st
       `found ZooKeeper data in ${dirsWithData.join(" and in ")}, and cannot tell which data to serve`,
       `${lastWrites.join(", and ")}. The default image wrote to /data and /datalog if no other volume was ` +
         "mounted, and Zabra 0.1.0 always did. Back up all of these directories first, for example with docker cp. " +
-        "Then rename the version-2 directories of the obsolete data, or remove its volumes from this container. " +
+        "Then rename the version-2 directories of the data that you do not want to serve, or remove its " +
+        "volumes from this container. " +
         "If the data and the logs that you keep are not on anonymous volumes, `docker compose up -d " +
         "--renew-anon-volumes` with the name of this service removes those for you",
     );

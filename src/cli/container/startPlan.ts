@@ -46,7 +46,7 @@ import {
   type MemberList,
   type RequestedId,
 } from "./members.ts";
-import type { ContainerFiles } from "./mounts.ts";
+import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
 import { applyScaling } from "./scaling.ts";
 import { assertCanJoin, checkLastMemberLog, formatMergeHint } from "./separateServers.ts";
 import { buildImageFlags, getWhitelistOption, readLogLevel, selectOptionVariables } from "./serverOptions.ts";
@@ -133,7 +133,8 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
       assertListApplies(containerFiles, variables, list, location);
     else warnAboutIgnoredList(variables, list, original === "official" ? images : [original]);
   }
-  if (configFile?.image !== "official") markers.push(...checkConfluentLogs(location, variables));
+  if (configFile?.image !== "official")
+    markers.push(...checkConfluentLogs(containerFiles, location, variables));
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
   if (isTranslated) assertTlsOnly(containerFiles, variables, translation, location);
   if (isTranslated && list !== null && isEnsembleIgnored(location.image, variables, list))
@@ -191,21 +192,16 @@ function listNotes(
   { images, location, configFile, addressTemplate }: Container,
   files: ContainerFiles,
 ): string[] {
-  const { image, dataDir, dataLogDir } = location;
+  const { dataDir, dataLogDir } = location;
   if (configFile?.image === "official" || addressTemplate !== undefined) return [];
   if (wasUsed(dataDir) || wasUsed(dataLogDir)) return [];
-  const intro =
-    "starting with an empty tree. If this service used wurstmeister's image before, its data is in";
-  const remedy = "To serve that data, find the volume with `docker volume ls --filter dangling=true`";
-  if (image === "wurstmeister" && files.variantVolumes?.includes(dataDir) === true)
-    return [`${intro} an anonymous volume that was not reattached. ${remedy}, and mount it at ${dataDir}`];
+  // The server's warning about anonymous volumes has the same link.
+  if (![dataDir, dataLogDir].every((dir) => isOnUserVolume(files, dir))) return [];
   const canBeWurstmeister =
     files.variantImage === undefined ? images.length === 0 : files.variantImage === "wurstmeister";
   if (!canBeWurstmeister || dataDir !== join(files.root, "data")) return [];
   return [
-    `${intro} an anonymous volume, even if /data was mounted. ${remedy}, mount it at ` +
-      "/opt/zookeeper-3.4.13/data (or the path of your version), and remove what this start writes to " +
-      "/data/version-2 and /datalog/version-2",
+    "starting with an empty tree; if you expected data, see docs/reference/containers.md#anonymous-volumes",
   ];
 }
 
@@ -304,7 +300,7 @@ function locateData(
   warnAboutUnusedOfficialDirs(files, official, location, warnings);
   const isEmpty = !hasData(location.dataDir) && !hasLogs(location.dataLogDir);
   if (isEmpty && (variantImage ?? location.image) !== "wurstmeister")
-    warnAboutAnonymousVolumes(files, location, images.includes("Confluent"), warnings);
+    warnAboutAnonymousVolumes(files, warnings);
   return location;
 }
 

@@ -25,6 +25,7 @@ import {
   type DataLocation,
 } from "./dataLocation.ts";
 import type { ConditionCodes } from "./healthChecks.ts";
+import { preferResync } from "./peerChecks.ts";
 import { checkMembership, checkQuorum, checkRunningServer } from "./quorumChecks.ts";
 import { hasRemedyType } from "./remedy.ts";
 import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
@@ -82,7 +83,8 @@ function formatFindListenerCommand(port: number): string {
  */
 export function addScalingFinding(findings: readonly Finding[], dataDir: string): Finding[] {
   const problem = readProblem(dataDir);
-  if (problem === null) return [...findings];
+  if (problem === null || findings.some(({ next }) => hasRemedyType(next, "joinLeader")))
+    return [...findings];
   const { reason: cause, hint: next, loss, isInformational = false } = problem;
   if (!isInformational && findings.some(({ kind }) => kind === "server"))
     return findings.map((finding) =>
@@ -133,7 +135,12 @@ export async function diagnoseConfig(file: string, defines: readonly string[]): 
     findings.push(...checkMembership(loadedConfig.config, dryRun.tree));
   return {
     ...dataDiagnosis,
-    findings: [...addScalingFinding(findings, location.dataDir), ...dataFindings],
+    findings: [
+      ...addScalingFinding(findings, location.dataDir),
+      ...(loadedConfig !== null && hasOwnVolumes(loadedConfig.config)
+        ? await preferResync(dataFindings, loadedConfig.config)
+        : dataFindings),
+    ],
     location,
   };
 }

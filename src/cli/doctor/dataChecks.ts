@@ -1,4 +1,4 @@
-import { existsSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { formatHex, getCounter } from "../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../core/jvm/strings.ts";
@@ -28,7 +28,7 @@ import {
 import { createDeletedFilesFinding, findMissingDirs, hasDeletedFiles } from "./deletedFileChecks.ts";
 import { checkDiskSpace, checkDiskWrites } from "./diskSpaceChecks.ts";
 import { dryRunStartup, type DryRunResult } from "./dryRunStartup.ts";
-import type { Remedy } from "./remedy.ts";
+import { formatResyncSteps, type Remedy } from "./remedy.ts";
 import { planRepair, type RepairPlan } from "./repair.ts";
 import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
 import {
@@ -189,20 +189,21 @@ function createDigestFinding(
       kind: "digest",
       weight: "todo",
       cause:
-        `the digest at transaction ${zxid} cannot be verified: ${charsetHint}; otherwise, a data file ` +
-        "has been modified",
+        `the digest at transaction ${zxid} cannot be verified, and the cause is unknown. A data file may ` +
+        `have been modified; ${charsetHint}`,
       loss: "none if the mismatch is caused by the charset; otherwise, some znodes may be incorrect or missing",
       next: "run zabra export on this directory and on another member's data directory, and compare the results",
     };
   return {
     kind: "digest",
     weight: "todo",
-    cause: `digest mismatch at transaction ${zxid}: a file has been modified or belongs to another server`,
+    cause: `digest mismatch at transaction ${zxid}: the cause is unknown. A file may have been modified, or may belong to another server`,
     loss: "unknown, but some znodes may be incorrect or missing",
-    next: isRunning
-      ? { type: "compareDigests", location }
-      : "use another member's data directory, or restore a backup; zabra restore previews the changes " +
-        "before applying them",
+    next: !location.isMember
+      ? "restore a backup; zabra restore previews the changes before applying them"
+      : isRunning
+        ? { type: "compareDigests", location }
+        : `if the other members have a leader, ${formatResyncSteps(location)}`,
   };
 }
 
@@ -242,7 +243,7 @@ function checkSequenceCounters({ tree }: DryRunResult): Finding[] {
     loss:
       "none, but at the limit, sequential creates under that znode fail with NodeExists or reuse numbers, " +
       "which breaks locks and queues",
-    next: `if clients create sequential znodes there, stop them, and then delete ${path} and create it again`,
+    next: `if clients create sequential znodes there, stop them when ${path} has no children, and then delete that znode and create it again`,
   }));
 }
 
@@ -341,11 +342,6 @@ function chooseRemedy({ location, error, plan, isRunning }: StartupFailure): Rem
   const { snapshots, logs } = location.dirs;
   const { code, file, advice: hint } = error instanceof ZabraError ? error : {};
   if (code !== "MIXED_FOLDERS") return hint || "see the server's error message";
-  if (isSameDirectory(snapshots, logs))
-    return (
-      `${snapshots} and ${logs} are the same directory, so remove dataLogDir from zoo.cfg, or mount a ` +
-      "separate volume there and move the logs to it"
-    );
   if (hint && hasFilesInBothDirs(location, error)) return hint;
   const command =
     file?.startsWith(`${snapshots}/`) === true
@@ -356,17 +352,10 @@ function chooseRemedy({ location, error, plan, isRunning }: StartupFailure): Rem
 
 /** Returns true if misplaced files cannot be moved, because their directory has files of the same kind. */
 function hasFilesInBothDirs({ dirs: { snapshots, logs } }: DataLocation, error: Error): boolean {
-  if (!(error instanceof ZabraError) || error.code !== "MIXED_FOLDERS" || isSameDirectory(snapshots, logs))
-    return false;
+  if (!(error instanceof ZabraError) || error.code !== "MIXED_FOLDERS") return false;
   const [targetDir, prefix] =
     error.file?.startsWith(`${snapshots}/`) === true ? [logs, "log."] : [snapshots, "snapshot."];
   return (listDir(targetDir) ?? []).some((name) => name.startsWith(prefix));
-}
-
-/** Detects one volume that is mounted at two paths, and symlinks. */
-function isSameDirectory(...dirs: readonly [string, string]): boolean {
-  const [a, b] = dirs.map((dir) => statSync(dir, { bigint: true, throwIfNoEntry: false }));
-  return a !== undefined && a.dev === b?.dev && a.ino === b.ino;
 }
 
 /** Returns a command prefix that creates the directory if it is missing. */
@@ -420,7 +409,7 @@ const warningTemplates: Readonly<Record<StartupWarning["code"], FindingTemplate>
 const requiredSnapshotTemplate: FindingTemplate = {
   kind: "damaged-snapshot",
   weight: "refused",
-  loss: "none if you can restore this file from a backup or another disk; otherwise, see the finding above",
+  loss: "none if you can restore an exact copy of this file; otherwise, see the finding above",
   next: "look for an intact copy of the file first, because it may allow the server to start without data loss",
 };
 

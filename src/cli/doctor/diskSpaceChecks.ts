@@ -4,8 +4,7 @@ import { promisify } from "node:util";
 import { parseSnapshotName } from "../../core/storage/fileNames.ts";
 import type { DirectoryEntry } from "../../core/storage/fileSystem.ts";
 import { planPurge } from "../../core/storage/purge.ts";
-import { quoteShellArg } from "../../node/shellQuote.ts";
-import { formatDuCommand } from "../../server/disk/diskFullHints.ts";
+import { formatDuCommand, formatPurgeCommand } from "../../server/disk/diskFullHints.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import type { DataLocation } from "./dataLocation.ts";
@@ -52,7 +51,7 @@ export async function checkDiskSpace(
   logEntries: readonly DirectoryEntry[] = snapshotEntries,
   readFreeSpace: (dir: string) => Promise<FreeSpace | null> = getFreeSpace,
 ): Promise<Finding[]> {
-  const { dirs, dataDir, dataLogDir, preAllocBytes } = location;
+  const { dirs, preAllocBytes } = location;
   const snapshots = snapshotEntries.filter(({ name }) => parseSnapshotName(name) !== null);
   const snapshotBytes = Math.max(0, ...snapshots.map(({ size }) => size));
   const [oldSnapshots, oldLogs] = findPurgeableFiles(snapshotEntries, logEntries);
@@ -70,7 +69,6 @@ export async function checkDiskSpace(
           `${formatMegabytes(requiredBytes)}`
         : null;
     if (shortageDescription === null) continue;
-    const purgeDirs = dataDir === dataLogDir ? [dataDir] : [dataLogDir, dataDir];
     const purgeableFiles = [
       ...(dir === dirs.snapshots ? oldSnapshots : []),
       ...(dir === dirs.logs ? oldLogs : []),
@@ -91,7 +89,7 @@ export async function checkDiskSpace(
       next: isPurgeWorthwhile
         ? {
             type: "shell",
-            command: `zabra purge ${purgeDirs.map(quoteShellArg).join(" ")} -n ${snapshotRetainCount}`,
+            command: formatPurgeCommand(location, snapshotRetainCount),
           }
         : {
             type: "shell",

@@ -57,6 +57,8 @@ function formatPodRemedy({ kind, weight, next }: Finding, pod: Pod): string | nu
         );
       case "mountLogs":
         return `remount the transaction log volume. ${commands.getResyncHint(sid)}`;
+      case "resync":
+        return `${next.address} reports a leader. ${commands.getResyncHint(sid)}`;
       case "startPeers":
         return `start the unreachable servers: ${next.peerList}. To check a server, ${commands.inspect(next.firstSid)}`;
       case "renewCertificate":
@@ -84,6 +86,7 @@ function createPodWording({ commands, sid, isRunning, env }: Pod): RemedyWording
     restart,
     startAfterFailure: "when its container starts, the server",
     start: `run ${restart}, after which the server`,
+    canMoveFiles: false,
     formatShell(script) {
       const command = `sh -c ${quoteShellArg(script)}`;
       return isRunning ? commands.exec(sid, command) : commands.execInDebugPod(sid, command);

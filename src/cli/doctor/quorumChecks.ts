@@ -17,6 +17,7 @@ import { checkHealth, type LeaderlessState } from "../health/healthcheckCommand.
 import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { checkCertificate } from "./certificateChecks.ts";
 import { checkHealthConditions, createUnresponsiveFinding, type ConditionCodes } from "./healthChecks.ts";
+import { explainLeaderlessMember } from "./peerChecks.ts";
 import type { Finding } from "./reportFormat.ts";
 
 /** The znode that stores the ensemble's configuration. */
@@ -193,7 +194,7 @@ export async function checkRunningServer(
       ? noteUnreachablePeers(peerResults)
       : [
           {
-            ...createNoLeaderFinding(leaderless, peerResults),
+            ...((await explainLeaderlessMember(config)) ?? createNoLeaderFinding(leaderless, peerResults)),
             weight: servesReads ? "todo" : "refused",
           } as const,
         ]),
@@ -285,8 +286,9 @@ function getNoLeaderHint({ possibleDataLoss, isCorrupt }: LeaderlessState): stri
   if (possibleDataLoss)
     return (
       "too few members have their data. Run zabra doctor on each member, and mount any missing volume. " +
-      "If the data is gone, accept the loss: create a file named initialize in the dataDir of each member " +
-      "that has lost data, and restart that member"
+      "If the data is gone and no member has a leader, start every member that has data, and accept the " +
+      "loss: create a file named initialize in the dataDir of one member that has lost data, and restart " +
+      "that member. Repeat that with another member only if there is still no leader"
     );
   // Without the AdminServer, or on a member that is not itself waiting, the reason is unknown.
   return (

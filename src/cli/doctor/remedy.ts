@@ -12,6 +12,15 @@ export type Remedy =
   | { readonly type: "shell" | "chmod"; readonly command: string; readonly intro?: string }
   /** Steps for which `hint` applies only on a host. */
   | { readonly type: "editMembers" | "mountData" | "mountLogs" | "runAsOwner"; readonly hint: string }
+  /** Steps for a member without a leader, while another member reports a leader. */
+  | { readonly type: "joinLeader"; readonly hint: string }
+  /** Replaces a repair while the member at `address` reports a leader. */
+  | {
+      readonly type: "resync";
+      readonly location: DataLocation;
+      readonly address: string;
+      readonly canSelfRepair: boolean;
+    }
   /** The hint of a startup error or certificate warning. `args` select the configuration to check. */
   | { readonly type: "fixConfig"; readonly hint: string; readonly args: string; readonly hasPodHint: boolean }
   | { readonly type: "renewCertificate"; readonly hint: string; readonly args: string }
@@ -44,6 +53,8 @@ export interface RemedyWording {
   /** Instructions to start the server. Each is followed by a verb that says what the server then does. */
   readonly startAfterFailure: string;
   readonly start: string;
+  /** False if the operator cannot move the files of a stopped server, and gets other steps for a resync. */
+  readonly canMoveFiles: boolean;
   formatShell(command: string): string;
   formatBackup(location: DataLocation): string;
   formatDigestQuery(location: DataLocation): string;
@@ -56,6 +67,7 @@ export const hostWording: RemedyWording = {
   restart: "a restart",
   startAfterFailure: "start the server: it",
   start: "start the server, which",
+  canMoveFiles: true,
   formatShell: (command) => command,
   formatBackup: ({ getSaveCommand }) => getSaveCommand(),
   formatDigestQuery: ({ digestQuery: { target, isTls } }) => `curl ${isTls ? "-k " : ""}${target}`,
@@ -73,6 +85,13 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
     case "shell":
     case "chmod":
       return (remedy.intro ?? "") + wording.formatShell(remedy.command);
+    case "resync":
+      return (
+        `${remedy.address} reports a leader, so ` +
+        (remedy.canSelfRepair ? "restart this server, which then repairs itself. If it does not, " : "") +
+        formatResyncSteps(remedy.location)
+      );
+    case "joinLeader":
     case "editMembers":
     case "mountData":
     case "mountLogs":
@@ -96,8 +115,11 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
       return `${wording.start} soon writes a new snapshot, and check for disk errors with ${wording.dmesg}`;
     case "compareDigests":
       return (
-        "compare the digests of all members, and restore a backup on any member that differs; to print " +
-        `this server's digest, run: ${wording.formatDigestQuery(remedy.location)}`
+        "compare the digests of all members; to print this server's digest, run: " +
+        wording.formatDigestQuery(remedy.location) +
+        (wording.canMoveFiles
+          ? `. If only this server differs, and the others have a leader, ${formatResyncSteps(remedy.location)}`
+          : "")
       );
     case "backUp":
       return `the server ${formatBackupHint(remedy.location, wording)}`;
@@ -116,23 +138,41 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
     case "backUpAndSelfRepair":
       return (
         `if the server is serving clients, it ${formatBackupHint(remedy.location, wording)}. After ` +
-        `${wording.restart}, it ${selfRepairHint}. If that is not possible, stop the server and run: ` +
+        `${wording.restart}, it ${selfRepairHint}. If the other members cannot elect a leader, stop the ` +
+        "server and run: " +
         formatRepairHint(remedy.location, wording)
       );
     case "selfRepair":
       return (
         `${wording.startAfterFailure} ${selfRepairHint}. If that is not possible, or if the server does ` +
-        `not start, run: ${formatRepairHint(remedy.location, wording)}`
+        `not start: ${formatResyncPrefix(remedy.location, wording)}run: ${formatRepairHint(remedy.location, wording)}`
       );
     case "repair":
-      return formatRepairHint(remedy.location, wording);
+      return formatResyncPrefix(remedy.location, wording) + formatRepairHint(remedy.location, wording);
     case "trustEmptySnapshot":
       return (
+        formatResyncPrefix(remedy.location, wording) +
         "if the snapshots are in another directory, run: zabra doctor <dataDir> --logs " +
         `${quoteShellArg(remedy.location.dataLogDir)}; if the server has never written a snapshot, ` +
         wording.formatTrustEmpty(remedy.location, remedy.sudoPrefix)
       );
   }
+}
+
+/**
+ * Returns the steps that replace a member's data with the leader's. The member keeps its myid, and does not
+ * vote while it is empty. A backup or another member's files would let it vote with incomplete data.
+ */
+export function formatResyncSteps({ dirs }: DataLocation): string {
+  const paths = [...new Set([dirs.snapshots, dirs.logs])].join(" and ");
+  return `stop this server, move the files in ${paths} to a backup directory, and start it, so that it syncs from the leader`;
+}
+
+/** Puts the resync before a step that gives up writes, because the peers may not have been queried. */
+function formatResyncPrefix(location: DataLocation, { canMoveFiles }: RemedyWording): string {
+  return location.isMember && canMoveFiles
+    ? `if the other members have a leader, ${formatResyncSteps(location)}. Otherwise, `
+    : "";
 }
 
 function formatBackupHint(location: DataLocation, wording: RemedyWording): string {
@@ -141,7 +181,7 @@ function formatBackupHint(location: DataLocation, wording: RemedyWording): strin
 
 function formatRepairHint(location: DataLocation, wording: RemedyWording): string {
   return (
-    `${wording.formatRepair(location)}, unless you can restore the file from a backup or another disk. ` +
+    `${wording.formatRepair(location)}, unless you can restore an exact copy of the file. ` +
     "The repair previews its changes and asks for confirmation"
   );
 }

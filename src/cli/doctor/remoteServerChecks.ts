@@ -17,6 +17,7 @@ import type { ConnectionArgs } from "../connection/options.ts";
 import { setProgress } from "../terminal/progress.ts";
 import { checkHealthConditions } from "./healthChecks.ts";
 import { queryMemberStatus, type MemberStatus } from "./memberStatus.ts";
+import { createDuplicateIdFinding, createJoinFinding, findDuplicate, hasLeader } from "./peerChecks.ts";
 import { configPath, parseMembers } from "./quorumChecks.ts";
 import type { Diagnosis, Finding, MemberRow } from "./reportFormat.ts";
 
@@ -91,12 +92,20 @@ function checkServer(
 ): Finding[] {
   const conditions = status.conditions ?? [];
   const findings = checkHealthConditions(conditions);
-  const leader = rows.find(({ role }) => role === "leader");
-  const partitionHint =
-    leader !== undefined && conditions[0]?.code === "no_leader" && conditions[0].text.includes("unresponsive")
-      ? `${leader.address} is the leader, so ${server} is cut off from the other members; check the network ` +
-        "on the quorum and election ports, in both directions"
-      : null;
+  if (conditions.some(({ code }) => code === "no_leader")) {
+    const weight = error === null ? "todo" : "refused";
+    const duplicate = findDuplicate(status.row, rows);
+    if (duplicate !== undefined) return [{ ...createDuplicateIdFinding(server, duplicate), weight }];
+    const peer = rows.find(({ role }) => role === "leader") ?? rows.find(hasLeader);
+    // The server's own reasons assume that there is no leader, and can advise accepting a loss.
+    if (peer !== undefined) {
+      const otherFindings = checkHealthConditions(conditions, ["no_leader", "read_only"]);
+      return [
+        { ...createJoinFinding(server, peer), weight },
+        ...otherFindings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` })),
+      ];
+    }
+  }
   const codes = conditions.map(({ code }) => code);
   const serverFindings = findings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` }));
   // A leader with leaderServes=no is meant to reject clients.
@@ -119,7 +128,6 @@ function checkServer(
       cause: `${server} does not accept clients: ${causes.map(({ cause }) => cause).join("; ") || error}`,
       loss: "none detected, but this server is unavailable to clients",
       next:
-        partitionHint ??
         causes[0]?.next ??
         closeHint +
           "run zabra doctor <zoo.cfg> on that server's host, and check the most recent entries in the server log",

@@ -31,7 +31,7 @@ export function explainNoLeader(
 ): ScalingProblem | null {
   const { sid, config, replicas, hasData, dataDir } = view;
   const { instructions } = policy.source;
-  if (replicas === 0) return null;
+  if (replicas === 0 || connectivity.isLeaderReported === true) return null;
   if (!hasData && config.version === 0n)
     return {
       reason: "this server has no data and has not found an ensemble with a leader",

@@ -4,6 +4,7 @@ import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { finalSnapshotPrefix, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import type { DirectoryEntry, FileHandle, FileSystem } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
+import { isSameStorageDir } from "../../node/sameDirectory.ts";
 import { recover } from "../../core/storage/startupRecovery.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import { createFileError } from "../../node/textFile.ts";
@@ -71,6 +72,15 @@ export const strictListener: LoadListener = {
 /** Returns whether a directory contains transaction logs. */
 export async function hasLogs(dir: string): Promise<boolean> {
   return (await readdir(dir)).some((name) => parseLogName(name) !== null);
+}
+
+/** Returns the directories to read, given the value of `--logs`. */
+export async function findStorageDirs(
+  snapshots: string,
+  logsOption: string | undefined,
+): Promise<StorageDirs> {
+  const logs = logsOption === undefined ? snapshots : ((await findDataDir(logsOption)) ?? logsOption);
+  return { snapshots, logs: isSameStorageDir(snapshots, logs) ? snapshots : logs };
 }
 
 /**

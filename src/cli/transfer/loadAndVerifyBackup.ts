@@ -19,7 +19,7 @@ import {
 import { chooseBackup } from "../backup/catalog/chooseBackup.ts";
 import { findBackupDirs, parseBackupTime } from "../backup/catalog/listBackups.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
-import { findDataDir, hasLogs, loadDataDir } from "../storedData/dataDirLoader.ts";
+import { findDataDir, findStorageDirs, hasLogs, loadDataDir } from "../storedData/dataDirLoader.ts";
 import {
   downloadSnapshot,
   isAdminUrl,
@@ -171,10 +171,7 @@ async function loadDirectory(
   snapshotDir: string,
   listener: LoadListener,
 ): Promise<StoredState> {
-  const dirs = {
-    snapshots: snapshotDir,
-    logs: logs === undefined ? snapshotDir : ((await findDataDir(logs)) ?? logs),
-  };
+  const dirs = await findStorageDirs(snapshotDir, logs);
   const directory = await resolveBackupDir(location, snapshotDir);
   const backupTimeMs = parseBackupTime(basename(resolve(directory)));
   // Logs are optional for a backup, because a backup taken from an AdminServer contains only a snapshot.

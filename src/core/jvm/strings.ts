@@ -41,13 +41,10 @@ export function encodeInto(charset: JvmCharset, text: string, target: Uint8Array
   return length;
 }
 
-/**
- * Appended to every digest mismatch message, because a charset difference can cause a mismatch on intact
- * data.
- */
+/** A possible cause of a digest mismatch on intact data. Omit it if all paths are known to be ASCII. */
 export const charsetHint =
-  "if any path contains non-ASCII characters, the default charset of a ZooKeeper JVM can cause this " +
-  'mismatch (see "JVM charsets" in docs/migrating.md)';
+  "if any path contains non-ASCII characters, the default charset of a ZooKeeper JVM is one possible " +
+  'cause (see "JVM charsets" in docs/migrating.md)';
 
 /**
  * Equivalent to Java's String.trim: removes all characters up to U+0020 from both ends. Uses a loop because

@@ -24,6 +24,8 @@ export interface LookingConnectivity {
   readonly waitReason?: string | null;
   /** True if this member withholds its vote because it may have lost data. */
   readonly isAbstaining?: boolean;
+  /** True if another voter reports a leader, which this member has not joined. */
+  readonly isLeaderReported?: boolean;
 }
 
 /** Connectivity of the elected leader. */
@@ -238,7 +240,9 @@ function checkElection(connectivity: LookingConnectivity): readonly HealthReason
   const reason = {
     code: "no_leader",
     text: `${noLeaderPrefix}in the LOOKING state for ${formatSeconds(durationMs)}; ${detail}`,
-    possibleDataLoss: sidsWithoutData.length > 0 || connectivity.isAbstaining === true,
+    possibleDataLoss:
+      connectivity.isLeaderReported !== true &&
+      (sidsWithoutData.length > 0 || connectivity.isAbstaining === true),
   } as const;
   return corruption === null ? [reason] : [{ code: "damaged", text: corruption }, reason];
 }

@@ -25,8 +25,8 @@ export function canStartEmpty(
   if (isEmptyStartExpected) listener.onProgress(reason);
   else
     listener.warn(
-      `${reason}. If this is a new ensemble, stop all servers, create the file ${file} on each, and ` +
-        "restart them",
+      `${reason}. If this is a new ensemble in which no server has data yet, stop all servers, create the ` +
+        `file ${file} on each, and restart them`,
       { code: "MISSING_DATA", reason },
     );
   return false;

@@ -108,7 +108,7 @@ export async function readValidEpochs(
 function createEpochError(file: string, problem: string): ZabraError {
   return new ZabraError(
     `the data files are inconsistent: ${file} ${problem}`,
-    "Restore the entire directory from a single backup, or empty it to resync from the leader",
+    "Run zabra doctor <zoo.cfg>, which shows how to recover",
     { code: "EPOCHS", file },
   );
 }

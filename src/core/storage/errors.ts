@@ -44,3 +44,11 @@ const repairableCodes: ReadonlySet<ZabraErrorCode> = new Set([
 export function isCorruptionError(error: unknown): error is ZabraError {
   return error instanceof ZabraError && repairableCodes.has(error.code);
 }
+
+/**
+ * Advice for a file that is missing or corrupt. An older copy, or one from another server, can lack
+ * acknowledged writes without any sign of it. Only the doctor shows what each alternative loses.
+ */
+export function formatRestoreHint(file: string): string {
+  return `Restore ${file} only if you have an exact copy; otherwise, run zabra doctor <zoo.cfg>`;
+}

@@ -167,6 +167,7 @@ export async function isFileListed(
 /** Advises a move only if it can neither overwrite a file nor combine two histories. */
 function formatMisplacedHint(
   kind: "log" | "snapshot",
+  sourceDir: string,
   targetDir: string,
   targetEntries: DirectoryEntry[],
 ): string {
@@ -174,8 +175,8 @@ function formatMisplacedHint(
     return `move the ${kind}s to ${targetDir} or correct dataDir and dataLogDir`;
   return (
     `${targetDir} also contains ${kind}s, which can have the same names but different data, so do not ` +
-    `combine them. Back up both directories, and set the obsolete ${kind}s aside in a new directory, or ` +
-    "correct dataDir and dataLogDir"
+    "combine them. Set dataDir and dataLogDir to the values with which the server last served clients. " +
+    `Only if those are the current values, move the ${kind}s from ${sourceDir} to a backup directory`
   );
 }
 
@@ -192,7 +193,7 @@ function checkNoMisplacedFiles(
   if (misplacedLog !== undefined) {
     throw new ZabraError(
       `Snapshot directory has log files: ${misplacedLog.name} in ${dirs.snapshots}`,
-      formatMisplacedHint("log", dirs.logs, logEntries),
+      formatMisplacedHint("log", dirs.snapshots, dirs.logs, logEntries),
       { code: "MIXED_FOLDERS", file: `${dirs.snapshots}/${misplacedLog.name}` },
     );
   }
@@ -200,7 +201,7 @@ function checkNoMisplacedFiles(
   if (misplacedSnapshot !== undefined) {
     throw new ZabraError(
       `Log directory has snapshot files: ${misplacedSnapshot.name} in ${dirs.logs}`,
-      formatMisplacedHint("snapshot", dirs.snapshots, snapshotEntries),
+      formatMisplacedHint("snapshot", dirs.logs, dirs.snapshots, snapshotEntries),
       { code: "MIXED_FOLDERS", file: `${dirs.logs}/${misplacedSnapshot.name}` },
     );
   }

@@ -2,6 +2,7 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import { formatHex, getCounter, getEpoch, makeZxid } from "../../../protocol/zxidAndHex.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readInt32, readInt64 } from "../tree/znode/statLayout.ts";
+import { formatRestoreHint } from "./errors.ts";
 import type { ReadableFile } from "./fileSystem.ts";
 import type { LogFile } from "./findDataFiles.ts";
 import { logHeaderBytes, previousZxidOffset } from "./logFormat.ts";
@@ -65,7 +66,7 @@ export function checkPreviousZxid(
   if (previousZxid === null || previousZxid <= lastZxid) return null;
   const error = new ZabraError(
     `log ${path} continues after transaction ${formatHex(previousZxid)}, but the older files end at ${formatHex(lastZxid)}`,
-    "the transactions in between are missing. Restore the previous log, or start from a backup or another server's data directory",
+    `the transactions in between are missing. ${formatRestoreHint("the previous log")}`,
     { code: "GAP", file: path, offset: logHeaderBytes, zxid: log.zxid },
   );
   if (lastZxid === 0n && getCounter(previousZxid) === 0) return error;
@@ -153,8 +154,7 @@ export class ZxidOrderChecker {
     if (zxid > this.#lastZxid && !isNextZxid(this.#lastZxid, zxid)) {
       throw new ZabraError(
         `log ${path} at offset ${offset}: transaction ${formatHex(zxid)} follows ${formatHex(this.#lastZxid)}`,
-        "the transactions in between are missing. Restore the missing log, or start from a backup or " +
-          "another server's data directory",
+        `the transactions in between are missing. ${formatRestoreHint("the missing log")}`,
         { code: "GAP", file: path, offset, zxid },
       );
     }

@@ -66,8 +66,9 @@ export async function warnIfMisnamedSnapshot(
       `${dir}/${name} looks like a snapshot, but is not read because of its name: the server starts ` +
       "with an empty tree";
     listener.warn(
-      `${reason}. If it is a backup, stop the server, rename the file to snapshot.<zxid>, and remove ` +
-        `the other files in the directory. \`zabra snapshot <file>\` prints the zxid on its last line`,
+      `${reason}. If it is a backup, stop the server, rename the file to snapshot.<zxid>, and move ` +
+        "all other snapshots and all logs, also those in dataLogDir, to another directory. The writes since " +
+        "this start are then not served. `zabra snapshot <file>` prints the zxid on its last line",
       { code: "MISSING_DATA", reason },
     );
   }

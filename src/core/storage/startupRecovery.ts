@@ -3,7 +3,7 @@ import { assert } from "../../util/assert.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
-import { SnapshotError } from "./errors.ts";
+import { formatRestoreHint, SnapshotError } from "./errors.ts";
 import { expectedDirectoryIdFileName, shutdownRecordFileName } from "./fileNames.ts";
 import {
   datasync,
@@ -180,8 +180,8 @@ function createCorruptLogError(path: string, scan: LogScan, lastZxid: bigint): Z
       : `, including the intact transactions ${formatHex(firstTrailingZxid)} to ${formatHex(lastTrailingZxid)}`;
   return new ZabraError(
     describeLocation(path, scan),
-    `the transactions after ${formatHex(lastZxid)} are at risk${trailingSuffix}. Restore the file from a ` +
-      `backup or another server, or inspect it with: zabra txnlog ${path}`,
+    `the transactions after ${formatHex(lastZxid)} are at risk${trailingSuffix}. ` +
+      `${formatRestoreHint("the file")}. To inspect the file, run: zabra txnlog ${path}`,
     { code: "DAMAGED_LOG", file: path, offset: scan.validEndOffset, zxid: lastZxid },
   );
 }
@@ -377,12 +377,10 @@ class SnapshotFallbackSink implements TxnSink {
 }
 
 function createCorruptSnapshotError(file: string, detail: string): ZabraError {
-  return new ZabraError(
-    `snapshot ${file} cannot be used, and ${detail}`,
-    "Restore the snapshot from a backup or another server, or move it out of the directory to start " +
-      "from the older state",
-    { code: "DAMAGED_SNAPSHOT", file },
-  );
+  return new ZabraError(`snapshot ${file} cannot be used, and ${detail}`, formatRestoreHint("the snapshot"), {
+    code: "DAMAGED_SNAPSHOT",
+    file,
+  });
 }
 
 /** Deletes the newest log if it is empty, meaning that it was created but never written to. */
@@ -448,8 +446,7 @@ function warnIfLogsLost(
     ". If the server last ran without that volume, its logs are hidden under the mount point, so unmount " +
     "the volume. If you moved all of the logs to that directory, stop the server and delete " +
     `${dirs.snapshots}/${expectedDirectoryIdFileName}. If the logs are gone, start all members: this member ` +
-    "votes as if it had no data until it has synced with a leader. If a majority has lost its logs, accept " +
-    "the loss by creating a file named initialize in the dataDir of each such member and restarting it";
+    "votes as if it had no data until it has synced with a leader";
   const advice = `stop the server and mount the log volume if it is not mounted${hasLostLogs ? memberAdvice : ""}`;
   listener.warn(`${reason}. The transactions logged after that snapshot are missing; ${advice}`, {
     code: "MISSING_DATA",
@@ -542,8 +539,9 @@ function checkCanStartWithoutSnapshot(
     throw new ZabraError(
       `none of the ${failedSnapshots.length} snapshots in ${dirs.snapshots} is usable (newest: ${name}: ` +
         `${reason})`,
-      "restore a snapshot from a backup or another server" +
-        (hasWholeHistory ? ", or replay all logs by starting once with snapshot.trust.empty=true" : ""),
+      hasWholeHistory
+        ? "replay all logs by starting once with snapshot.trust.empty=true"
+        : formatRestoreHint("a snapshot"),
       { code: "DAMAGED_SNAPSHOT" },
     );
   }

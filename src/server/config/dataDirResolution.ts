@@ -2,6 +2,7 @@ import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
+import { isSameStorageDir } from "../../node/sameDirectory.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ExplicitConfig } from "./defaultsAndOverrides.ts";
 import type { ConfigEntry, Settings } from "./settingsStore.ts";
@@ -109,7 +110,7 @@ function listDirectory(dir: string): readonly string[] | null {
  */
 export function resolveLogDir(settings: Settings, dataDir: string): string {
   const configuredDir = settings.getString("dataLogDir", dataDir);
-  if (configuredDir !== "") return configuredDir;
+  if (configuredDir !== "") return resolveSharedDir(settings, dataDir, configuredDir);
   const legacyDir = findLegacyLogDir(settings, {
     key: "dataLogDir",
     legacyDir: resolve("."),
@@ -124,6 +125,20 @@ export function resolveLogDir(settings: Settings, dataDir: string): string {
       "release wrote the logs to version-2 in its working directory; set dataLogDir to that working " +
       "directory",
   );
+}
+
+/**
+ * Returns `dataDir` if `logDir` is another path of the same directory, and otherwise `logDir`.
+ * DIFFERS: ZooKeeper compares only the paths, so its second start rejects the logs of the first.
+ */
+function resolveSharedDir(settings: Settings, dataDir: string, logDir: string): string {
+  if (resolve(dataDir) === resolve(logDir)) return logDir;
+  if (!isSameStorageDir(join(dataDir, "version-2"), join(logDir, "version-2"))) return logDir;
+  settings.notices.warn(
+    `${dataDir} and ${logDir} are the same directory, which Zabra supports, but ZooKeeper does not`,
+    `before a rollback, set dataLogDir=${escapePath(dataDir)}`,
+  );
+  return dataDir;
 }
 
 /** The legacy and current interpretations of a directory setting. */

@@ -15,6 +15,8 @@ export interface MountTables {
 /** Directories that the operating system clears automatically, at boot or after a few days. */
 const tempDirs = ["/tmp", "/var/tmp", "/private/tmp", "/private/var/tmp"];
 
+const volumeNameBySetting = { dataDir: "zookeeper-data", dataLogDir: "zookeeper-datalog" } as const;
+
 /**
  * Checks that the data directories in zoo.cfg are on persistent storage and are not unexpectedly empty.
  * Returns notices for the operator. Throws ZabraError if the data appears to be on a disk that is not
@@ -34,6 +36,7 @@ export function checkDataDirPersistence(
   const hasNoData = !hasData(disk.dataDir) && !hasData(disk.dataLogDir);
   const settingNames =
     disk.dataDir === disk.dataLogDir ? (["dataDir"] as const) : (["dataDir", "dataLogDir"] as const);
+  const volumeNameByMountPoint = new Map<string, string>();
   for (const settingName of settingNames) {
     const origin = source.effective.get(settingName)?.origin ?? "";
     if (!origin.startsWith(file)) continue;
@@ -43,9 +46,18 @@ export function checkDataDirPersistence(
       mounts.length === 0 ? undefined : findMissingMount(dir, mounts, fstabMountPoints);
     if (missingMountPoint !== undefined)
       notices.push(createMissingMountNotice(location, missingMountPoint, hasNoData));
-    const lossWarning = describeDataLoss(dir, resolveRealPath(file), findMount(dir, mounts));
+    const mount = findMount(dir, mounts);
+    const configFile = resolveRealPath(file);
+    if (getTempEntry(dir) !== null && getTempEntry(dir) === getTempEntry(configFile)) continue;
+    if (mount !== null && /\/[0-9a-f]{64}\/_data\b/.test(mount.root)) {
+      if (!volumeNameByMountPoint.has(mount.mountPoint))
+        volumeNameByMountPoint.set(mount.mountPoint, volumeNameBySetting[settingName]);
+      continue;
+    }
+    const lossWarning = describeDataLoss(dir, configFile, mount);
     if (lossWarning !== null) notices.push(new Notice("warn", `${location} ${lossWarning}`));
   }
+  if (volumeNameByMountPoint.size > 0) notices.push(createAnonymousVolumeNotice(volumeNameByMountPoint));
   if (hasNoData) notices.push(createNoDataNotice(disk.dataDir, file));
   return notices;
 }
@@ -71,37 +83,47 @@ export function watchMounts(
  * null if the directory is persistent or is located next to its zoo.cfg.
  */
 function describeDataLoss(dir: string, configFile: string, mount: Mount | null): string | null {
-  const [dirTempEntry, configTempEntry] = [dir, configFile].map(getTempEntry);
-  if (dirTempEntry !== null && dirTempEntry === configTempEntry) return null;
   return (
     describeContainerDataLoss(mount) ??
     (isWithin(dir, dirname(configFile)) ? null : describeHostDataLoss(dir, mount))
   );
 }
 
+/** Most containers without volumes are meant to be temporary, so they get one line for all directories. */
+function createAnonymousVolumeNotice(volumeNameByMountPoint: ReadonlyMap<string, string>): Notice {
+  const options = Array.from(volumeNameByMountPoint, ([mountPoint, name]) => `-v ${name}:${mountPoint}`);
+  return new Notice(
+    "warn",
+    "the data is in anonymous volumes. To keep it, stop this container and copy the data to volumes of its " +
+      `own (${options.join(" ")}); see docs/reference/containers.md#anonymous-volumes`,
+  );
+}
+
 function describeContainerDataLoss(mount: Mount | null): string | null {
-  const { root, mountPoint, type, options } = mount ?? { root: "", mountPoint: "", type: "", options: "" };
+  const { root, type, options } = mount ?? { root: "", type: "", options: "" };
   if (/\/kubernetes\.io~empty-dir\//.test(root))
-    return "is an emptyDir, which is deleted with its pod: take a backup, then switch to a PersistentVolumeClaim";
-  if (/\/volumes\/[0-9a-f]{64}\/_data\b/.test(root))
-    return (
-      "is an anonymous volume, which is detached when this container is removed: use a named volume, such as " +
-      `-v zookeeper:${mountPoint}, and first copy any data that you need into it`
-    );
+    return `is an emptyDir, which is deleted with its pod: ${formatBackupSteps("switch to a PersistentVolumeClaim")}`;
   return type === "overlay" && /\bupperdir=[^,]*\/(docker|containerd|containers)\//.test(options)
-    ? "will be deleted with this container: take a backup, then mount a volume at that path"
+    ? `will be deleted with this container: ${formatBackupSteps("mount a volume at that path")}`
     : null;
+}
+
+/** Returns the steps for a directory whose contents may not outlast the server's process. */
+function formatBackupSteps(change: string): string {
+  return `stop the clients, take a backup before you stop the server, ${change}, and restore the backup`;
 }
 
 function describeHostDataLoss(dir: string, mount: Mount | null): string | null {
   if (/\/systemd-private-[^/]+\/tmp\b/.test(mount?.root ?? ""))
     return (
-      "will be deleted when the service stops, because systemd gives the service a private /tmp: use a " +
-      "persistent directory, such as /var/lib/zookeeper. If the directory already contains data, take " +
-      "a backup before you stop the server"
+      "will be deleted when the service stops, because systemd gives the service a private /tmp: " +
+      formatBackupSteps("use a persistent directory such as /var/lib/zookeeper")
     );
   if (mount?.type === "tmpfs" || mount?.type === "ramfs")
-    return `is in memory (${mount.mountPoint} is a ${mount.type}) and will be lost on reboot: ${relocationHint}`;
+    return (
+      `is in memory (${mount.mountPoint} is a ${mount.type}) and will be lost on reboot, or when a container ` +
+      `stops: ${formatBackupSteps("use a persistent directory")}`
+    );
   const tempDir = tempDirs.find((candidate) => isWithin(dir, candidate));
   return tempDir === undefined
     ? null

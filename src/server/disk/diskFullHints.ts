@@ -32,6 +32,13 @@ export function getDiskFullHint(error: unknown, config: DiskConfig): string {
   return isVolumeFull(error) ? describeFullVolume(config) : "";
 }
 
+export function formatPurgeCommand(
+  { dataDir, dataLogDir }: Pick<DiskConfig, "dataDir" | "dataLogDir">,
+  retainCount: number,
+): string {
+  return `zabra purge ${[...new Set([dataLogDir, dataDir])].map(quoteShellArg).join(" ")} -n ${retainCount}`;
+}
+
 /** Explains what is filling a volume that is known to be full, and how to free space. */
 export function describeFullVolume(config: DiskConfig): string {
   const {
@@ -55,9 +62,8 @@ export function describeFullVolume(config: DiskConfig): string {
       "space, enlarge the volume or move other files to another volume"
     );
   return (
-    `. ${summary}. Set autopurge.purgeInterval=1 to purge unneeded files at the next startup, or manually ` +
-    `delete all but the ${retainCount} newest snapshots, and then the logs that end before the oldest ` +
-    "remaining snapshot"
+    `. ${summary}. Set autopurge.purgeInterval=1 to purge unneeded files at the next startup, or run: ` +
+    formatPurgeCommand(config, retainCount)
   );
 }
 

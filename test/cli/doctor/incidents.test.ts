@@ -136,6 +136,7 @@ describe("zabra doctor during an incident", function () {
     const backupArgs = ["backup", `${dir}/backups`, "--from", `http://127.0.0.1:${adminPort}`];
     expect((await runCli(...backupArgs, "--auth", "ip:")).code).to.equal(0);
     await server.process.stop();
+    await (await start({})).process.stop();
     const { port } = await start({});
     expect((await runCli("shell", "--server", `127.0.0.1:${port}`, "ls", "/")).stdout).to.include("[a, ");
   });

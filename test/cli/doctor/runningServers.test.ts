@@ -125,7 +125,7 @@ describe("zabra doctor with a sequence counter at its limit", () => {
 });
 
 describe("zabra doctor with one directory for data and logs", () => {
-  it("does not suggest moving files into the directory that they are in", async function () {
+  it("finds no problem", async function () {
     skipUnless(this, "symlinks");
     const dir = mkdtempSync(join(tmpdir(), "zabra-doctor-"));
     const [dataDir, logDir] = [join(dir, "data"), join(dir, "logs")];
@@ -135,6 +135,6 @@ describe("zabra doctor with one directory for data and logs", () => {
     symlinkSync(dataDir, logDir);
     const { findings } = await diagnoseDataDir(dataDir, logDir);
     rmSync(dir, { recursive: true });
-    expect(getSingleFinding(findings, "folder").next).to.include("are the same directory");
+    expect(findings).to.deep.equal([]);
   });
 });

@@ -2,6 +2,8 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { testedAdvice, unrelatedClauses, untestedAdvice } from "../../advice/adviceTable.ts";
+import { findDataAdvice } from "./dataAdvice.ts";
 import { layerOrder } from "./layerOrder.ts";
 import { findTextMatching, textSourceByFile } from "./textMatching.ts";
 
@@ -253,5 +255,53 @@ describe("the repository", () => {
   it("has no install scripts that npm would run or warn about", () => {
     const { scripts } = JSON.parse(readText("package.json"));
     expect(scripts).to.not.have.any.keys("preinstall", "install", "postinstall", "prepare");
+  });
+});
+
+describe("advice about data", () => {
+  /** These directories have help texts, or messages about znodes and test servers. */
+  const otherDirPattern =
+    /^src\/(console\/web|client|testing|cli\/shell|cli\/arguments|server\/config\/settings)\//;
+  const flatten = (table: Readonly<Record<string, readonly string[]>>): string[] =>
+    Object.entries(table).flatMap(([file, clauses]) => clauses.map((clause) => `src/${file}: ${clause}`));
+
+  it("is listed in test/advice/adviceTable.ts", () => {
+    const found = listFiles(["src"], ".ts")
+      .filter((file) => !otherDirPattern.test(file))
+      .flatMap((file) => findDataAdvice(readText(file)).map((clause) => `${file}: ${clause}`));
+    const tested = Object.entries(testedAdvice).flatMap(([file, titles]) =>
+      flatten({ [file]: Object.keys(titles) }),
+    );
+    const listed = [...tested, ...flatten(unrelatedClauses), ...flatten(untestedAdvice)];
+    expect(
+      found.filter((clause) => !listed.includes(clause)),
+      "advice without a test",
+    ).to.deep.equal([]);
+    expect(
+      listed.filter((clause) => !found.includes(clause)),
+      "rows without advice",
+    ).to.deep.equal([]);
+    expect(flatten(untestedAdvice), "new advice needs a test").to.have.length.at.most(36);
+  });
+
+  it("has the tests that the table names", () => {
+    const files = [
+      ...listFiles(["test/advice", "test/cli/doctor"], ".test.ts"),
+      "compat/deployments/deploy/scaling.ts",
+    ];
+    const text = files.map(readText).join();
+    const titles = Object.values(testedAdvice).flatMap((titleByClause) => Object.values(titleByClause));
+    expect(titles.filter((title) => !text.includes(title))).to.deep.equal([]);
+  });
+
+  it("is recognized in its usual wordings", () => {
+    const samples = [
+      '"the log is corrupt; delete the file"',
+      '"stop the server, and then " +\n  `move ${path} elsewhere`',
+      '"set the old logs aside"',
+      "`run: rm -r ${dir}`",
+      '`failed${isMember ? ", so empty dataDir" : ""}`',
+    ];
+    expect(samples.filter((sample) => findDataAdvice(sample).length === 0)).to.deep.equal([]);
   });
 });

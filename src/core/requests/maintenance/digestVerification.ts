@@ -2,10 +2,23 @@ import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../jvm/strings.ts";
 import type { LogMessage } from "../../logMessage.ts";
 import type { DigestMismatch } from "../../tree/nodeRef.ts";
+import type { Tree } from "../../tree/tree.ts";
 import type { CoreContext } from "../coreContext.ts";
 
+type PathFacts = Pick<Tree, "hasDeferredDigests" | "hasNonAsciiPaths">;
+
+/** Lists what can cause a digest mismatch. The digests themselves do not show which cause applies. */
+export function describeMismatchCauses(tree: PathFacts): string {
+  const causes =
+    "The cause is unknown: a server may have missed a restore, or have corrupt or modified data files";
+  return tree.hasDeferredDigests || tree.hasNonAsciiPaths() ? `${causes}; ${charsetHint}` : causes;
+}
+
 /** Returns the log message for a mismatch between a digest on disk and the tree's digest. */
-export function toMismatchLogMessage({ zxid, expected, actual }: DigestMismatch): LogMessage {
+export function toMismatchLogMessage(
+  { zxid, expected, actual }: DigestMismatch,
+  tree: PathFacts,
+): LogMessage {
   return {
     level: "warn",
     message: "tree digest differs from the one on disk",
@@ -13,7 +26,7 @@ export function toMismatchLogMessage({ zxid, expected, actual }: DigestMismatch)
       zxid: formatHex(zxid),
       expected: formatHex(expected),
       actual: formatHex(actual),
-      hint: charsetHint,
+      hint: describeMismatchCauses(tree),
     },
   };
 }
@@ -50,6 +63,6 @@ export class DigestVerifier {
     if (mismatch === null) return;
     prep.changes.correctDigest(mismatch.actual - mismatch.expected);
     metrics.counters.digestMismatchesCount.add(1);
-    effects.report(toMismatchLogMessage(mismatch));
+    effects.report(toMismatchLogMessage(mismatch, tree));
   }
 }

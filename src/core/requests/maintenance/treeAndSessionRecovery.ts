@@ -201,7 +201,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   verifyDeferredDigests(): void {
     if (!this.#tree.hasDeferredDigests) return;
     const mismatch = this.#tree.computeDeferredDigests();
-    if (mismatch !== null) this.#pendingMismatch = toMismatchLogMessage(mismatch);
+    if (mismatch !== null) this.#pendingMismatch = toMismatchLogMessage(mismatch, this.#tree);
     this.isDigestValid = mismatch === null;
   }
 
@@ -252,7 +252,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   }
 
   #createMismatchMessage(zxid: bigint, expected: bigint): LogMessage {
-    return toMismatchLogMessage({ zxid, expected, actual: this.#tree.getDigest() });
+    return toMismatchLogMessage({ zxid, expected, actual: this.#tree.getDigest() }, this.#tree);
   }
 
   #reportMismatch(report: LogMessage): void {

@@ -31,6 +31,8 @@ class ElectionFacts {
    * current connection.
    */
   behindSinceMs: number | null = null;
+  /** [voters] The leader in the voter's latest notification, or null if it was LOOKING. Only for messages. */
+  reportedLeader: bigint | null = null;
   /** [deferredCandidacy] True once the voter has been LOOKING with a tree. */
   isLooking = false;
   /** [deferredCandidacy] True once the voter has reported a digest mismatch or no data. */
@@ -173,6 +175,8 @@ export class VoterTable {
     record.connection.isLost &&= isPreVote(notification);
     if (!isMember) return;
     record.connection.hasSentPreVote ||= isPreVote(notification);
+    const hasLeader = notification.state !== PeerState.LOOKING && !isPreVote(notification);
+    record.election.reportedLeader = hasLeader ? notification.leader : null;
     record.process.lastContactMs = nowMs;
     record.process.hasTree = hasTree(notification);
   }

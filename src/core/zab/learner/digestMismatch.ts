@@ -1,7 +1,7 @@
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
-import { charsetHint } from "../../jvm/strings.ts";
 import type { PeerLogCode } from "../../logMessage.ts";
+import { describeMismatchCauses } from "../../requests/maintenance/digestVerification.ts";
 import { getTxnPaths, type DecodedTxn, type TxnOp } from "../../requests/writes/txnOp.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { Tree } from "../../tree/tree.ts";
@@ -194,7 +194,7 @@ export class DigestChecker {
         "warn",
         `a new snapshot did not resolve the digest mismatch at ${formatHex(header.zxid)}; this server ` +
           "will keep following, but cannot verify its tree until a digest matches. Check the leader's " +
-          "JVM charset, log and memory, then restart this server",
+          `${tree.hasNonAsciiPaths() ? "JVM charset, " : ""}log and memory, then restart this server`,
         "DIGEST_MISMATCH",
       );
       return true;
@@ -208,7 +208,7 @@ export class DigestChecker {
     this.#listener.report(
       "error",
       `tree digest differs from the leader's at ${formatHex(zxid)}, so this server's data may have ` +
-        `diverged from the ensemble; ${charsetHint}`,
+        `diverged from the ensemble. ${describeMismatchCauses(server.tree)}`,
       "DIGEST_MISMATCH",
     );
   }

@@ -60,7 +60,10 @@ const suspectCandidacyMessage =
   "from ZooKeeper, whose last digest may be wrong. Otherwise, compare the data with the snapshots that " +
   "the other members have retained";
 
-const overrideHint = "create a file named initialize in this server's dataDir and restart the server";
+/** Two empty servers with the override can form a quorum, whose leader then erases the remaining data. */
+const overrideHint =
+  "create a file named initialize in this server's dataDir and restart the server. Do that only while no " +
+  "member has a leader, and on one server at a time";
 
 /** Delay before a server logs why it is withholding its vote or candidacy. Most elections finish sooner. */
 const waitWarningDelayMs = 1000;
@@ -171,6 +174,13 @@ export class LookingState {
         "can form a separate quorum under a different member list. Restart this server with those " +
         "server.N entries, or stop it if they omit it. Then add or remove one voter per rolling restart"
       );
+    if (awaitedVoters.length === 0 && !isCandidacyDeferred) return null;
+    const { reportedLeader } = this;
+    if (reportedLeader !== null)
+      return (
+        `another member reports that server ${reportedLeader} is the leader, but this server has not joined ` +
+        "it. If that persists, check that no other server has the same myid, and check the network"
+      );
     if (awaitedVoters.includes(this.#deps.options.sid))
       return (
         "this server has lost its logs, so it does not vote: too few voters still have their data. " +
@@ -183,12 +193,21 @@ export class LookingState {
         `server ${awaitedVoters.join(" or ")}. Start all voters. To vote now and accept that writes may be ` +
         `lost, ${overrideHint}`
       );
-    if (!isCandidacyDeferred) return null;
     return (
       "this server's tree failed verification, so it is waiting for a voter that has a healthy tree " +
       "and all of this server's transactions. Start all voters. To let this server lead with its " +
       `current tree, ${overrideHint}`
     );
+  }
+
+  /** The leader that a connected voter follows or is, according to its latest vote in this election. */
+  get reportedLeader(): bigint | null {
+    const { voters } = this.#deps;
+    for (const sid of voters.sids) {
+      const { election, connection } = voters.get(sid);
+      if (election.reportedLeader !== null && !connection.isLost) return election.reportedLeader;
+    }
+    return null;
   }
 
   get isReadOnly(): boolean {
@@ -223,7 +242,9 @@ export class LookingState {
 
   #logWaitReason(): void {
     const { waitReason } = this;
-    if (waitReason === null) return;
+    // While another member has a leader, keep the one warning for the time when that leader is gone.
+    const isJoining = this.reportedLeader !== null && this.election.conflictingVoters.length === 0;
+    if (waitReason === null || isJoining) return;
     this.#waitWarningAtMs = Number.POSITIVE_INFINITY;
     this.#deps.io.report("warn", waitReason);
   }

@@ -164,7 +164,7 @@ describe("the container start plan", () => {
       declare(...confluentDirs);
       const first = start(confluent);
       expect(getDirs(first)).to.deep.equal(confluentDirs);
-      expect(first.plan.warnings.join()).to.include("starting with an empty tree");
+      expect(first.plan.warnings).to.deep.equal([]);
       expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
     });
 
@@ -174,7 +174,7 @@ describe("the container start plan", () => {
         const { getValue, plan } = start(env);
         expect(getValue("dataDir")).to.equal(wurstmeisterDirs[1]);
         expect(plan.warnings.join()).not.to.include("Confluent");
-        expect(plan.notes.join()).to.include(`mount it at ${join(root, wurstmeisterDirs[1])}`);
+        expect(plan.notes).to.deep.equal([]);
       });
 
     it("keeps the data of an ensemble that the original ignores out of the original's volume", () => {
@@ -385,9 +385,11 @@ describe("the container start plan", () => {
       expect(start({ ZOO_CFG_EXTRA: "maxCnxns=7" }).getValue("maxCnxns")).not.to.equal("7");
     });
 
-    it("says where the old data is if no volume was reattached", () => {
-      declare(...wurstmeisterDirs);
-      expect(start({}).plan.notes.join()).to.include("docker volume ls");
+    it("does not recommend the variant that is running", () => {
+      mount("/var/lib/zookeeper/data");
+      declare("/var/lib/zookeeper/log");
+      write("/var/lib/zookeeper/data/version-2/snapshot.5");
+      expect(() => start(confluent)).to.throw(/^(?!.*zabra:confluent).*docker volume ls/);
     });
   });
 
@@ -451,7 +453,7 @@ describe("the container start plan", () => {
       const { plan, warnings, getValue } = start(env);
       for (const [key, value] of Object.entries(expected)) expect(getValue(key), key).to.equal(value);
       expect([
-        ...plan.warnings.filter((text) => !text.includes(remedy)),
+        ...plan.warnings,
         ...warnings.filter((text) => !/quotes|Set up a firewall/.test(text)),
       ]).to.deep.equal([]);
     });
@@ -644,12 +646,8 @@ describe("the container start plan", () => {
     expect(started.config.disk.snapshotTrustEmpty).to.equal(true);
   });
 
-  it("warns once about a first start with Confluent's variables and no volume", () => {
-    const { warnings } = start(confluent).plan;
-    expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.contain(remedy);
-    writeData("/data", "/datalog");
-    expect(start(confluent).plan.warnings).to.deep.equal([]);
+  it("leaves the only message about a start without volumes to the server", () => {
+    for (const env of [confluent, {}]) expect(start(env).plan).to.deep.include({ warnings: [], notes: [] });
   });
 
   it("serves configured directories below a volume at /var/lib/zookeeper", () => {
@@ -803,9 +801,10 @@ describe("the container start plan", () => {
       expect(getDirs(start({}))[0]).to.be.oneOf(["/data", confluentDirs[0]]);
     });
 
-  it("mentions wurstmeister's anonymous volume only on a first start that can follow that image", () => {
+  it("links to the recovery steps only on a first start that can follow wurstmeister's image", () => {
+    mount("/data", "/datalog");
     expect(planStart({}, getFiles(), false).notes).to.deep.equal([]);
-    expect(start({}).plan.notes.join()).to.include("mount it at /opt/zookeeper-3.4.13/data");
+    expect(start({}).plan.notes.join()).to.include("containers.md#anonymous-volumes");
     expect(start(bitnami).plan.notes).to.deep.equal([]);
     writeData("/data", "/datalog");
     expect(start({}).plan.notes).to.deep.equal([]);

@@ -44,9 +44,8 @@ describe("data directories configured in zoo.cfg", () => {
     for (const [dataDir, expected] of [
       ["/tmp/zookeeper", /deleted when the service stops.*backup before you stop/],
       ["/var/tmp/zookeeper", /is under \/var\/tmp, which the system may clear/],
-      ["/dev/shm/zookeeper", /is in memory .*move the directory/],
+      ["/dev/shm/zookeeper", /is in memory .*backup before you stop/],
       ["/pod", /is an emptyDir/],
-      ["/unnamed", /is an anonymous volume, .*-v zookeeper:\/unnamed/],
       ["/layer/data", /will be deleted with this container/],
     ] as const) {
       const [warning, ...otherNotices] = getNotices(dataDir);

@@ -1,0 +1,217 @@
+// Lists each clause in src/ that reads like advice to delete, move, mount or override data, by file. A clause
+// is the first five words, as test/unit/tidy/dataAdvice.ts finds them. `<>` stands for a substitution.
+
+/**
+ * Maps each clause to a part of the title of the test that follows it. The test stages the situation, does
+ * what the text says, restarts twice, and checks the data.
+ */
+export const testedAdvice: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "cli/backup/takeBackup.ts": {
+    "mount the log volume": "serves all writes once the log volume is mounted",
+    "mount the member's dataLogDir volume": "is mounted again after a start from the last shutdown",
+  },
+  "cli/config/preflightChecks.ts": {
+    "create the file <>": "creates a database only once with the initialize file",
+  },
+  "cli/container/conflicts.ts": {
+    "remove the mount of that": "serves the chosen data after the conflicting ${choice} is unmounted",
+    "remove the volume that contains": "serves the chosen data after the conflicting ${choice} is unmounted",
+  },
+  "cli/container/confluentChecks.ts": {
+    "mount them at /var/lib/zookeeper/data and": "serves all writes after Confluent's log volume is mounted",
+    "Mount a named volume there": "serves all writes after Confluent's log volume is mounted",
+    "ZABRA_ACCEPT_MISSING_LOGS=true":
+      "serves the last snapshot after one start that accepts the missing logs",
+  },
+  "cli/container/dataLocation.ts": {
+    "rename the version-2 directories of": "serves the chosen data after the other data is ${choice}",
+    "remove its volumes from this": "serves the chosen data after the other data is ${choice}",
+    "rename version-2 in the log": "serves the latest logs after the logs of the other image are ${choice}",
+    "remove that image's mounts": "serves the latest logs after the logs of the other image are ${choice}",
+  },
+  "cli/container/separateServers.ts": {
+    "Replace the version-2 directories of": "forms an ensemble from separate servers with the chosen data",
+    "delete <>": "rejoins after the record of its last log is deleted",
+  },
+  "cli/doctor/configChecks.ts": { "mount its disk or correct": "serves the data once its disk is mounted" },
+  "cli/doctor/dataChecks.ts": {
+    "restore a backup": "serves a restored backup after a digest mismatch",
+    "mv -n": "s are moved with the doctor's command",
+    "mount or restore the missing": "serves all writes once the log volume is mounted",
+  },
+  "cli/doctor/directoryChecks.ts": {
+    "move the logs before you": "keeps the logs that are moved to a new dataLogDir of a running server",
+    "mount the log volume or": "serves all writes once the log volume is mounted",
+    "mv -n": "recovers if files next to version-2 are moved with the doctor's command",
+    "mount the data volume": "serves the data once its disk is mounted",
+    "mount the target disk": "serves the data once the target of a symlink is mounted",
+  },
+  "cli/doctor/diskSpaceChecks.ts": {
+    "delete old files with zabra": "keeps all writes if a full volume is purged with the printed command",
+  },
+  "cli/doctor/quorumChecks.ts": {
+    "mount any missing volume": "keeps all writes if the log volumes of a majority are mounted late",
+    "file named initialize":
+      "keeps all writes if the doctor's advice for a majority without logs is followed",
+  },
+  "cli/doctor/remedy.ts": {
+    "--repair": "loses only the writes that the doctor names in a repair",
+    "trust.empty=true": "replays all logs after one start with snapshot.trust.empty",
+    "Restore the backup if data":
+      "gives advice that saves the data if the whole dataDir of a running server was deleted",
+    "move the files in <>": "from the leader instead of repairing it",
+  },
+  "cli/doctor/reportFormat.ts": {
+    "move <> to the backup": "loses only the writes that the doctor names in a repair",
+    "truncate <> at offset <>": "loses only the writes that the doctor names in a repair",
+  },
+  "cli/scaling/bootstrapEnsemble.ts": {
+    "mount the log volume": "keeps all writes if the log volumes of a majority are mounted late",
+    "clear <> as well so": "syncs after the dataDir of a scaled member without logs is cleared",
+  },
+  "cli/scaling/kubernetes/kubectlHints.ts": {
+    "touch <>": "waits for an operator when two of three pods lose their volumes",
+    "resync this server": "a pod that has lost only its transaction logs does not start",
+  },
+  "core/storage/automaticRepair.ts": {
+    "Replace the disk": "recovers from too many repairs after",
+    "delete <>/<> to allow further": "recovers from too many repairs after",
+  },
+  "core/storage/dbAutocreate.ts": {
+    "create the file <>": "creates a database only once with the initialize file",
+  },
+  "core/storage/errors.ts": { "Restore <> only if you": "with an exact copy" },
+  "core/storage/finalSnapshot.ts": {
+    "rename it to <> while": "recovers the last writes from the renamed snapshot of its shutdown",
+  },
+  "core/storage/findDataFiles.ts": {
+    "Mount or repair the disk": "serves the data once the target of a symlink is mounted",
+    "move the <>s to <>": "s are moved as the server says",
+    "move the <>s from <>":
+      "keeps the live logs if both directories have logs and the settings are unchanged",
+  },
+  "core/storage/misnamedSnapshots.ts": {
+    "rename the file to snapshot": "serves a backup that is renamed as the server says",
+    "move all other snapshots and": "serves a backup that is renamed as the server says",
+  },
+  "core/storage/startupRecovery.ts": {
+    "unmount the volume": "keeps all writes if a volume that hides the logs is unmounted",
+    "delete <>/<>": "trusts moved logs after the expected directory ID is deleted",
+    "mount the log volume if": "serves all writes once the log volume is mounted",
+    "mount it": "is mounted again after a start from the last shutdown",
+    "trust.empty=true": "replays all logs after one start with snapshot.trust.empty",
+    "restore the snapshot or": "with an exact copy",
+  },
+  "core/zab/leader/epochAgreement.ts": {
+    "copy the value in currentEpoch": "elects a leader after an exhausted acceptedEpoch is reset",
+  },
+  "core/zab/peer/lookingState.ts": {
+    "file named initialize": "keeps the remaining data if one of two empty members gets the initialize file",
+    "mount the dataLogDir volume and": "keeps all writes if the log volumes of a majority are mounted late",
+  },
+  "core/zab/peer/peerDisk.ts": {
+    "Delete old files only with": "keeps all writes if a full volume is purged with the printed command",
+  },
+  "server/config/dataDirChecks.ts": {
+    "mount the directory's volume": "keeps all writes if the log volumes of a majority are mounted late",
+    "move the files out of": "syncs after its lost log directory is created",
+  },
+  "server/config/dataDirResolution.ts": {
+    "move the data that does":
+      "keeps the data if a dataDir with a comment in its name is resolved as the server says",
+    "rename the directory and update":
+      "keeps the data if a dataDir with a comment in its name is resolved as the server says",
+    "move the logs that do": "keeps the logs of an earlier release if dataLogDir is empty",
+  },
+  "server/config/myid.ts": { "delete the file": "keeps the data if an invalid myid file is deleted" },
+  "server/disk/dataDirMountCheck.ts": {
+    "copy the data to volumes": "keeps the data that is copied from anonymous volumes to named volumes",
+    "restore the backup": "keeps the data of a directory that ends with the server through a backup",
+    "move the directory to persistent": "keeps the data that is moved out of a temporary directory",
+    "mount the disk": "serves the data once its disk is mounted",
+    "mount a volume at that": "keeps the data of a directory that ends with the server through a backup",
+  },
+  "server/disk/diskFullHints.ts": {
+    "zabra purge <>": "keeps all writes if a full volume is purged with the printed command",
+  },
+  "server/disk/nodeFileSystem.ts": {
+    "mount or restore its target": "serves the data once the target of a symlink is mounted",
+  },
+};
+
+/** Clauses that are no advice, or that concern settings and files other than a server's data. */
+export const unrelatedClauses: Readonly<Record<string, readonly string[]>> = {
+  "cli/bench/workloads.ts": ["delete <>"],
+  "cli/config/loadCommandConfig.ts": ["move it to SERVER_JVMFLAGS"],
+  "cli/console/options.ts": ["move the option to the"],
+  "cli/container/bitnami.ts": ["remove <>"],
+  "cli/container/configFile.ts": ["mount only one of these", "copy your settings to <>", "mount only one"],
+  "cli/container/conflicts.ts": ["remove <>"],
+  "cli/container/confluentChecks.ts": ["remove the mount or the"],
+  "cli/container/credentialFiles.ts": ["mount the file", "remove -Djava.security.auth.login.config from <>"],
+  "cli/container/privileges.ts": ["mount a tmpfs at <>", "mount the directory read-write"],
+  "cli/container/separateServers.ts": ["discard it"],
+  "cli/container/variables.ts": ["mount the file"],
+  "cli/container/zooCfg.ts": ["mount a zoo.cfg that has", "remove the file so that"],
+  "cli/doctor/diskSpaceChecks.ts": ["move those files"],
+  "cli/doctor/healthChecks.ts": ["move other work off that"],
+  "cli/observe/accessControl.ts": ["delete the file to generate"],
+  "cli/scaling/copiedVolumes.ts": ["delete the pods: kubectl -n"],
+  "cli/scaling/kubernetes/statefulSet.ts": ["mount the service account token"],
+  "cli/serve/compareCommand.ts": ["remove it from Apache ZooKeeper's", "restore the file"],
+  "cli/transfer/applyImportOrRestore.ts": ["delete <>"],
+  "core/auth/sasl/authToLocal.ts": ["remove it"],
+  "core/storage/purge.ts": ["purge would delete logs that"],
+  "core/zab/quorum/quorumConfig.ts": ["remove it from the group"],
+  "server/admin/commandLogging.ts": ["replace all data"],
+  "server/admin/commands/snapshotAndRestore.ts": ["restore command failed: <>"],
+  "server/config/adminConfig.ts": ["replace all data"],
+  "server/config/authConfig.ts": ["remove the setting or set"],
+  "server/config/dataDirResolution.ts": ["remove the setting to store"],
+  "server/config/jvmOptionsAndEnv.ts": ["move it to SERVER_JVMFLAGS"],
+  "server/config/saslAndJaasConfig.ts": ["rename it and define users"],
+  "server/config/startScriptChecks.ts": ["remove them from the script"],
+  "server/config/unknownSettings.ts": ["remove it", "move it to the client's"],
+  "server/config/zooCfgParser.ts": ["rename it to <>", "remove them if that is"],
+  "server/disk/diskFullHints.ts": [
+    "delete other files that the",
+    "move some of those files",
+    "move other files to another",
+  ],
+  "server/net/listenErrors.ts": ["restore DNS or add the"],
+  "server/tls/protocolsAndCiphers.ts": ["remove it"],
+  "server/tls/storeContent.ts": ["replace it with a PEM"],
+};
+
+/** Advice that no test follows to the end yet. Do not add to this list. */
+export const untestedAdvice: Readonly<Record<string, readonly string[]>> = {
+  "cli/backup/backupCommand.ts": ["delete <> from it"],
+  "cli/backup/restoreCommand.ts": ["use --force"],
+  "cli/backup/retentionAndDeletion.ts": [
+    "add --force",
+    "restore the data and take",
+    "restore the data if necessary",
+    "restore this backup and take",
+    "delete an old backup: <>",
+  ],
+  "cli/backup/takeBackup.ts": ["mount the member's current dataLogDir"],
+  "cli/container/conflicts.ts": ["move the data in <>", "unmount the old directory"],
+  "cli/container/confluentChecks.ts": ["--renew-anon-volumes"],
+  "cli/container/dataLocation.ts": ["--renew-anon-volumes"],
+  "cli/container/scaling.ts": ["empty this server's volumes if"],
+  "cli/doctor/dataChecks.ts": ["delete that znode and create"],
+  "cli/doctor/healthChecks.ts": ["Delete those znodes or stop"],
+  "cli/doctor/podHints.ts": ["remount the transaction log volume", "--repair", "trust.empty=true"],
+  "cli/observe/dataDirectory.ts": ["replace its contents with {}", "delete its myid file"],
+  "cli/scaling/copiedVolumes.ts": ["delete the file so that"],
+  "cli/scaling/problemMessages.ts": ["restore the volumes of those", "restore a backup"],
+  "cli/scaling/replicasFile.ts": ["touch <>", "delete the contents of dataDir"],
+  "cli/serve/diskFailureRestart.ts": ["mount it"],
+  "cli/transfer/applyImportOrRestore.ts": ["delete it recursively", "delete it"],
+  "core/storage/fileSystem.ts": ["Mount or repair the disk"],
+  "core/storage/findDataFiles.ts": ["mount or restore the directory"],
+  "server/config/serverList.ts": ["delete <> to use the", "delete <>", "delete <> on all servers"],
+  "server/disk/serverDisk.ts": ["unmount it or reboot before"],
+  "server/disk/snapshotAndRestore.ts": ["restore from the file (docs/backup.md#restore)"],
+  "server/peers/restoreForwarder.ts": ["restore from files (docs/backup.md#restore)"],
+};

@@ -1,0 +1,142 @@
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { expect } from "chai";
+import { planStart } from "../../src/cli/container/startPlan.ts";
+import { loadConfig } from "../../src/server/config/loadConfig.ts";
+import { skipUnless } from "../harness/platform.ts";
+import { expectRecovered, moveFiles, readAdvice, write, type Dirs } from "./helpers.ts";
+
+type Env = Readonly<Record<string, string>>;
+
+describe("advice from the container's entry point", function () {
+  this.timeout(60_000);
+  const paths = ["/a", "/b"];
+  const confluent = { ZOOKEEPER_CLIENT_PORT: "2181" };
+  let root = "";
+  let mountPoints: string[] = [];
+  let official: Dirs;
+  let confluentDirs: Dirs;
+
+  function mount(...dirs: string[]): void {
+    for (const dir of dirs) mkdirSync(dir, { recursive: true });
+    mountPoints.push(...dirs);
+  }
+
+  function unmount(dir: string): void {
+    renameSync(dir, join(mkdtempSync(join(root, "volume-")), "_data"));
+    mountPoints = mountPoints.filter((path) => path !== dir);
+  }
+
+  /** Runs the entry point. Returns its warnings, and the directories that the server would use. */
+  function enter(env: Env): Dirs & { readonly warnings: string } {
+    const anonymousVolumes = Object.values(official).filter((dir) => !mountPoints.includes(dir));
+    const plan = planStart(env, { root, mountPoints, anonymousVolumes });
+    for (const { path, contents } of plan.files) {
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, contents);
+    }
+    const { disk } = loadConfig({
+      file: join(root, "conf/zoo.cfg"),
+      env: { ...env, ...plan.exports },
+    }).config;
+    return { dataDir: disk.dataDir, dataLogDir: disk.dataLogDir, warnings: plan.warnings.join("\n") };
+  }
+
+  const getError = (env: Env): Promise<string> => Promise.resolve(env).then(enter).then(String, String);
+
+  async function expectServed(env: Env, expectedPaths = paths): Promise<void> {
+    const { dataDir, dataLogDir } = enter(env);
+    await expectRecovered({ dataDir, dataLogDir }, expectedPaths);
+    for (let restart = 0; restart < 2; restart++) expect(enter(env)).to.include({ dataDir, dataLogDir });
+  }
+
+  before(function () {
+    skipUnless(this, "linux");
+  });
+  beforeEach(() => {
+    root = mkdtempSync(join(tmpdir(), "zabra-advice-"));
+    mountPoints = [];
+    official = { dataDir: join(root, "data"), dataLogDir: join(root, "datalog") };
+    const baseDir = join(root, "var/lib/zookeeper");
+    confluentDirs = { dataDir: join(baseDir, "data"), dataLogDir: join(baseDir, "log") };
+  });
+  afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+  for (const choice of ["renamed", "unmounted"])
+    it(`serves the chosen data after the other data is ${choice}`, async () => {
+      mount(...Object.values(official), ...Object.values(confluentDirs));
+      await write(confluentDirs, paths);
+      await write(official, ["/other"]);
+      expect(await getError(confluent)).to.match(
+        /rename the version-2 directories .*, or remove its volumes/,
+      );
+      for (const dir of Object.values(official))
+        if (choice === "unmounted") unmount(dir);
+        else renameSync(join(dir, "version-2"), join(dir, "unused"));
+      await expectServed(confluent);
+    });
+
+  for (const choice of ["renamed", "unmounted"])
+    it(`serves the latest logs after the logs of the other image are ${choice}`, async () => {
+      mount(...Object.values(official), confluentDirs.dataLogDir);
+      symlinkSync(official.dataDir, confluentDirs.dataDir);
+      mountPoints.push(confluentDirs.dataDir);
+      await write(official, ["/other"]);
+      await write(confluentDirs, paths);
+      expect(await getError(confluent)).to.include(
+        "rename version-2 in the log directory of the image that did not run last",
+      );
+      if (choice === "renamed")
+        renameSync(join(official.dataLogDir, "version-2"), join(official.dataLogDir, "unused"));
+      else {
+        // The volume stays mounted at Confluent's path.
+        rmSync(confluentDirs.dataDir);
+        moveFiles(official.dataDir, confluentDirs.dataDir);
+        for (const dir of Object.values(official)) unmount(dir);
+      }
+      await expectServed(confluent);
+    });
+
+  for (const choice of ["file", "volume"])
+    it(`serves the chosen data after the conflicting ${choice} is unmounted`, async () => {
+      const file = join(root, "conf/zoo.cfg");
+      mount(...Object.values(confluentDirs), ...(choice === "volume" ? Object.values(official) : []));
+      await write(confluentDirs, choice === "file" ? paths : ["/other"]);
+      if (choice === "volume") await write(official, paths);
+      mkdirSync(dirname(file));
+      writeFileSync(
+        file,
+        `dataDir=${official.dataDir}\ndataLogDir=${official.dataLogDir}\nclientPort=2181\n`,
+      );
+      expect(await getError(confluent)).to.include("remove the mount of that file");
+      if (choice === "file") rmSync(file);
+      else
+        for (const _ of Object.values(confluentDirs))
+          unmount(readAdvice(await getError(confluent), /remove the volume that contains (\S+)/)[0]);
+      await expectServed(confluent);
+    });
+
+  for (const hasRun of [false, true])
+    it(`serves all writes after Confluent's log volume is mounted ${hasRun ? "again" : "in a swap"}`, async () => {
+      mount(...Object.values(confluentDirs));
+      await write(hasRun ? enter(confluent) : confluentDirs, paths);
+      moveFiles(confluentDirs.dataLogDir, join(root, "dangling"));
+      expect(hasRun ? enter(confluent).warnings : await getError(confluent)).to.include(
+        "docker volume ls --filter dangling=true",
+      );
+      moveFiles(join(root, "dangling"), confluentDirs.dataLogDir);
+      await expectServed(confluent);
+    });
+
+  it("serves the last snapshot after one start that accepts the missing logs", async () => {
+    mount(confluentDirs.dataDir);
+    await write(confluentDirs, paths);
+    await write(confluentDirs, [], { snapCount: 2 });
+    await write(confluentDirs, ["/lost"]);
+    rmSync(confluentDirs.dataLogDir, { recursive: true });
+    const [name, value] = readAdvice(await getError(confluent), /without those writes, set (\w+)=(\w+)/);
+    enter({ ...confluent, [name]: value });
+    await expectServed(confluent);
+  });
+});
