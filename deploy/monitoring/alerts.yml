@@ -1,5 +1,6 @@
 # Prometheus alert rules. See docs/monitoring/README.md for the runbook.
 # The rules expect the job "zookeeper" and, if you have several ensembles, an "ensemble" label. See prometheus.yml.
+# Where ZooKeeper 3.10 renamed a metric, the rules select both names.
 # Severity "page" needs immediate attention. Severity "ticket" can wait.
 groups:
   - name: zookeeper
@@ -41,7 +42,9 @@ groups:
           summary: "{{ $labels.instance }} has only {{ $value }} voting followers in sync; another failure may stop all writes"
 
       - alert: ZooKeeperElections
-        expr: increase(looking_count{job="zookeeper"}[15m]) > 3
+        expr: |
+          increase(looking_count{job="zookeeper"}[15m]) > 3
+            or increase(looking_count_total{job="zookeeper"}[15m]) > 3
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} has started more than three elections in 15 minutes"
@@ -75,6 +78,9 @@ groups:
           increase(connection_rejected{job="zookeeper"}[5m]) > 0
             or increase(large_requests_rejected{job="zookeeper"}[5m]) > 0
             or increase(throttled_ops{job="zookeeper"}[5m]) > 0
+            or increase(connection_rejected_total{job="zookeeper"}[5m]) > 0
+            or increase(large_requests_rejected_total{job="zookeeper"}[5m]) > 0
+            or increase(throttled_ops_total{job="zookeeper"}[5m]) > 0
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} is rejecting connections or requests because it reached a limit"
@@ -95,8 +101,8 @@ groups:
         expr: |
           zabra_memory_used_bytes{job="zookeeper"} > 0.8 * zabra_memory_limit_bytes{job="zookeeper"}
             or (
-              jvm_memory_bytes_used{job="zookeeper", area="heap"}
-                > 0.85 * jvm_memory_bytes_max{job="zookeeper", area="heap"}
+              (jvm_memory_bytes_used{job="zookeeper", area="heap"} or jvm_memory_used_bytes{job="zookeeper", area="heap"})
+                > 0.85 * (jvm_memory_bytes_max{job="zookeeper", area="heap"} or jvm_memory_max_bytes{job="zookeeper", area="heap"})
               unless on (job, instance) zabra_memory_limit_bytes{job="zookeeper"}
             )
         for: 5m
@@ -107,7 +113,9 @@ groups:
             writes that add data
 
       - alert: ZooKeeperTreesDiffer
-        expr: increase(digest_mismatches_count{job="zookeeper"}[10m]) > 0
+        expr: |
+          increase(digest_mismatches_count{job="zookeeper"}[10m]) > 0
+            or increase(digest_mismatches_count_total{job="zookeeper"}[10m]) > 0
         labels: { severity: page }
         annotations:
           summary: "the data of {{ $labels.instance }} does not match its digest"

@@ -65,6 +65,25 @@ describe("the Prometheus exporter", () => {
     expect(await getPauseCount()).to.be.greaterThan(0);
   });
 
+  for (const version of [undefined, "3.9", "3.10", "3.11"])
+    it(`uses the names of ZooKeeper 3.10 only on request: zabra.prometheusNames=${version}`, async () => {
+      const naming = version === undefined ? {} : { "zabra.prometheusNames": version };
+      const { metricsPort } = await start({ config: { ...exporterConfig, ...naming } });
+      const { body } = await scrape(metricsPort);
+      const series = body.split("\n").map((line) => line.split(" ")[0]);
+      for (const [of39, of310] of [
+        ["looking_count", "looking_count_total"],
+        ['updatelatency{quantile="0.9"}', 'updatelatency{quantile="0.95"}'],
+        ['jvm_memory_bytes_max{area="heap"}', 'jvm_memory_max_bytes{area="heap"}'],
+        ['jvm_memory_pool_bytes_used{pool="old_space"}', 'jvm_memory_pool_used_bytes{pool="old_space"}'],
+      ]) {
+        const [present, absent] = version === "3.10" ? [of310, of39] : [of39, of310];
+        expect(series).to.include(present).and.not.include(absent);
+      }
+      expect(series).to.include.members(["op_count_total", "process_cpu_seconds_total", "zabra_ready"]);
+      expect(parsePrometheus(body).get("znode_count")?.type).to.equal("gauge");
+    });
+
   it("rejects TRACE requests and paths other than /metrics", async () => {
     const { metricsPort } = await start({
       config: { ...exporterConfig, "metricsProvider.exportJvmInfo": false },

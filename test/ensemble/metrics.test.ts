@@ -6,10 +6,16 @@ import { expect } from "chai";
 import { formatMetrics } from "../../src/cli/observe/metrics.ts";
 import { disconnectedStatus } from "../../src/cli/observe/outputFormat.ts";
 import { healthCodes } from "../../src/core/metrics/healthChecks.ts";
+import { startServer } from "../../src/index.ts";
 import { createCertificate } from "../harness/certificates.ts";
 import { alwaysZeroMetrics, jvmOnlyMetrics, recordedMetrics } from "../harness/metricNames.ts";
 import { parsePrometheus, type MetricFamily } from "../harness/prometheusText.ts";
-import { findMissingReference, readAlertQueries, readDashboardQueries } from "../harness/promQueries.ts";
+import {
+  findMissingReference,
+  parseSelectors,
+  readAlertQueries,
+  readDashboardQueries,
+} from "../harness/promQueries.ts";
 import { encodeCreateBody, encodeInt, encodeString, RawClient } from "../harness/rawClient.ts";
 import {
   runFourLetterCommand,
@@ -138,6 +144,22 @@ async function sendPartialRequest(member: TestMember): Promise<RawClient> {
   return client;
 }
 
+async function scrapeNamesOf310(): Promise<Map<string, MetricFamily>> {
+  const server = await startServer({
+    config: {
+      "metricsProvider.className": "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+      "metricsProvider.httpHost": "127.0.0.1",
+      "metricsProvider.httpPort": 0,
+      "zabra.prometheusNames": "3.10",
+    },
+  });
+  try {
+    return parsePrometheus(await (await fetch(`http://127.0.0.1:${server.metricsPort}/metrics`)).text());
+  } finally {
+    await server.stop();
+  }
+}
+
 describe("metrics collection in an ensemble", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
@@ -213,11 +235,26 @@ describe("metrics collection in an ensemble", function () {
     }
   });
 
-  it("exports every metric used by the alert rules and the dashboard", () => {
-    const scrapes = [...scrapeByRole.values(), parsePrometheus(formatMetrics(disconnectedStatus))];
+  it("exports every metric used by the alert rules and the dashboard", async () => {
+    const namesOf310 = await scrapeNamesOf310();
+    const scrapes = [
+      ...Array.from(scrapeByRole.values(), (families) => new Map([...namesOf310, ...families])),
+      parsePrometheus(formatMetrics(disconnectedStatus)),
+    ];
     for (const [title, query] of [...readAlertQueries(), ...readDashboardQueries()]) {
       const missingReferences = scrapes.map((scrape) => findMissingReference(query, scrape));
       expect(missingReferences, title).to.include(null);
+    }
+  });
+
+  it("selects a metric that ZooKeeper 3.10 renamed under both names in the alerts and the dashboard", async () => {
+    const [namesOf39, namesOf310] = [scrapeByRole.get("leader"), await scrapeNamesOf310()];
+    const isRenamed = (name: string): boolean =>
+      namesOf310.has(`${name}_total`) || name.startsWith("jvm_memory_bytes_");
+    for (const [title, query] of [...readAlertQueries(), ...readDashboardQueries()]) {
+      const names = parseSelectors(query).selectors.map(({ name }) => name);
+      const newNames = names.filter((name) => namesOf310.has(name) && namesOf39?.has(name) === false);
+      expect(newNames, title).to.have.length(names.filter(isRenamed).length);
     }
   });
 

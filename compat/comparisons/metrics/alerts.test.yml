@@ -98,6 +98,25 @@ tests:
           - { labels: '{alertname="ZooKeeperCertificateEnds"}', value: 1 }
           - { labels: '{alertname="ZooKeeperCertificateExpired"}', value: 1 }
 
+  # A member with the names of ZooKeeper 3.10.
+  - interval: 15s
+    input_series:
+      - { series: 'looking_count_total{job="zookeeper", instance="a"}', values: "0+1x80" }
+      - { series: 'connection_rejected_total{job="zookeeper", instance="a"}', values: "0+1x80" }
+      - { series: 'large_requests_rejected_total{job="zookeeper", instance="b"}', values: "0+1x80" }
+      - { series: 'throttled_ops_total{job="zookeeper", instance="c"}', values: "0+1x80" }
+      - { series: 'digest_mismatches_count_total{job="zookeeper", instance="a"}', values: "0+1x80" }
+      - { series: 'jvm_memory_used_bytes{job="zookeeper", instance="a", area="heap"}', values: "900x80" }
+      - { series: 'jvm_memory_max_bytes{job="zookeeper", instance="a", area="heap"}', values: "1000x80" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="ZooKeeperElections"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperRefusesClients"}', value: 3 }
+          - { labels: '{alertname="ZooKeeperHeapFull"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperTreesDiffer"}', value: 1 }
+
   # Two ensembles in one job: one has a leader, and the other has none.
   - interval: 15s
     input_series:

@@ -11,6 +11,8 @@ export interface MetricsConfig {
   readonly ports: readonly MetricsPortConfig[];
   /** Whether to also export process metrics (`jvm_*` and `process_*`). */
   readonly exportJvmInfo: boolean;
+  /** Whether to export the names and quantiles of ZooKeeper 3.10 instead of those of 3.9. */
+  readonly usesNamesOf310?: boolean;
   /** `admin.hostNames`, which applies even if the AdminServer is disabled. */
   readonly hostNames?: readonly string[];
 }
@@ -34,8 +36,22 @@ export function buildMetricsConfig(settings: Settings): MetricsConfig | null {
   return {
     ports: buildMetricsPorts(settings),
     exportJvmInfo: settings.getBoolean("metricsProvider.exportJvmInfo"),
+    usesNamesOf310: usesNamesOf310(settings),
     hostNames: readHostNames(settings),
   };
+}
+
+/** An unknown version causes only a warning, so that a metrics setting cannot cause an outage. */
+function usesNamesOf310(settings: Settings): boolean {
+  const name = "zabra.prometheusNames";
+  const setting = settings.find(name);
+  const version = settings.getString(name);
+  if (setting !== undefined && version !== "3.9" && version !== "3.10")
+    settings.notices.warn(
+      `${describeSetting(name, setting)} is not 3.9 or 3.10`,
+      "exporting the names of 3.9",
+    );
+  return version === "3.10";
 }
 
 /**

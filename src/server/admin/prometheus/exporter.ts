@@ -30,11 +30,11 @@ import {
   type Labels,
 } from "./format.ts";
 import { healthMetrics } from "./metricTable.ts";
+import { namingOf310, namingOf39, type MetricNaming } from "./naming.ts";
 import { GcMonitor, renderProcessMetrics } from "./processMetrics.ts";
 
-/** Quantiles of basic and advanced summaries (PrometheusMetricsProvider.PrometheusSummary). */
+/** Quantiles of basic summaries (PrometheusMetricsProvider.PrometheusSummary). */
 const basicQuantiles = [0.5];
-const advancedQuantiles = [0.5, 0.9, 0.99];
 
 /** Number of samples rendered between pauses (see `Lines`). Samples with quantiles take the longest. */
 const samplesPerStep = 16;
@@ -76,24 +76,26 @@ function* renderQuotaGauge(
 /**
  * Yields the server's counters and summaries, with pauses (see `Lines`). All roles report the same metrics.
  */
-export function* renderMetrics(metrics: ServerMetrics): Generator<string> {
+export function* renderMetrics(metrics: ServerMetrics, naming = namingOf39): Generator<string> {
   for (const definition of metrics.collect()) {
-    const { name, metric } = definition;
-    yield formatFamilyHeader(definition);
+    const { metric } = definition;
+    const family = naming.rename(definition);
+    const { name } = family;
+    yield formatFamilyHeader(family);
     if (metric.kind === "set")
       yield* mapWithPauses(metric.entries(), ([key, keyedMetric]) =>
-        formatSamples(name, keyedMetric, { key }),
+        formatSamples(name, keyedMetric, { key }, naming),
       );
-    else yield formatSamples(name, metric, {});
+    else yield formatSamples(name, metric, {}, naming);
     yield "";
   }
 }
 
-function formatSamples(name: string, metric: SingleMetric, labels: Labels): string {
+function formatSamples(name: string, metric: SingleMetric, labels: Labels, naming: MetricNaming): string {
   if (metric.kind === "counter") return formatSample(name, metric.value, labels);
   const isAdvancedSummary = metric.kind === "percentiles";
   const { window, count, sum } = isAdvancedSummary ? metric.summary : metric;
-  const quantiles = isAdvancedSummary ? advancedQuantiles : basicQuantiles;
+  const quantiles = isAdvancedSummary ? naming.quantiles : basicQuantiles;
   const values = window?.getQuantiles(quantiles) ?? [];
   return (
     quantiles
@@ -141,11 +143,11 @@ interface ScrapeSource {
  * Yields the `/metrics` response, with pauses (see `Lines`). Server state can change during a pause, so
  * different metric families may reflect different points in time.
  */
-export function* scrape(source: ScrapeSource): Generator<string> {
+export function* scrape(source: ScrapeSource, naming = namingOf39): Generator<string> {
   const view = source.getView();
   if (view !== null && view.mode !== null) yield* renderGauges(view);
   const metrics = source.getMetrics();
-  if (metrics !== null) yield* renderMetrics(metrics);
+  if (metrics !== null) yield* renderMetrics(metrics, naming);
   yield* renderHealth(source.getHealth(), source.getCertificateExpiries());
   yield formatLabeledSamples(healthMetrics.disconnectsTotal, "reason", [...source.getDisconnectCounts()]);
   const repairCount = source.getRepairCount?.() ?? null;
@@ -154,7 +156,7 @@ export function* scrape(source: ScrapeSource): Generator<string> {
   const usageByLimit = source.getUsageByLimit();
   yield formatMemoryLimits(usageByLimit);
   if (metrics !== null) yield* renderLatencies(metrics);
-  if (source.gcMonitor !== null) yield* renderProcessMetrics(source.gcMonitor, usageByLimit);
+  if (source.gcMonitor !== null) yield* renderProcessMetrics(source.gcMonitor, usageByLimit, naming);
 }
 
 function formatMemoryLimits(usageByLimit: UsageByLimit): string {
@@ -302,8 +304,11 @@ export function addMetricsRoute(
     getRepairCount: () => stateMachines.peer?.repairCount ?? null,
     gcMonitor,
   };
-  const collectMetrics = (): Iterable<string> =>
-    context.unlistedObserver?.exportMetrics(scrape(scrapeSource)) ?? scrape(scrapeSource);
+  const naming = context.config.metrics?.usesNamesOf310 === true ? namingOf310 : namingOf39;
+  const collectMetrics = (): Iterable<string> => {
+    const lines = scrape(scrapeSource, naming);
+    return context.unlistedObserver?.exportMetrics(lines) ?? lines;
+  };
   for (const method of ["GET", "POST"] as const)
     router.addRoute(method, metricsPath, (exchange) => handleScrape(exchange, collectMetrics));
 }

@@ -7,6 +7,7 @@ import { countFileDescriptors } from "../../runtime/limits/fileDescriptors.ts";
 import { getCountedExternalBytes, type UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import { formatFamilyHeader, formatLabeledSamples, formatSample, formatSingleSample } from "./format.ts";
 import { processMetrics } from "./metricTable.ts";
+import { namingOf39, type MetricNaming } from "./naming.ts";
 
 /** Reported for an undefined or unknown limit (java.lang.management.MemoryUsage.getMax). */
 const noLimit = -1;
@@ -22,7 +23,11 @@ export function formatStartTime(): string {
  * Yields process metrics under the names used by the Prometheus Java client (DefaultExports), with pauses
  * (see `Lines`). Metrics with no Node equivalent are omitted; see spec/metrics.md#jvm for the list.
  */
-export function* renderProcessMetrics(gcMonitor: GcMonitor, usageByLimit: UsageByLimit): Generator<string> {
+export function* renderProcessMetrics(
+  gcMonitor: GcMonitor,
+  usageByLimit: UsageByLimit,
+  naming = namingOf39,
+): Generator<string> {
   yield* renderDescriptorMetrics();
   const { user, system } = process.cpuUsage();
   yield formatSingleSample(processMetrics.processCpuSecondsTotal, (user + system) / 1e6);
@@ -40,9 +45,9 @@ export function* renderProcessMetrics(gcMonitor: GcMonitor, usageByLimit: UsageB
     );
   if (status.has("Threads"))
     yield formatSingleSample(processMetrics.jvmThreadsCurrent, Number(status.get("Threads")));
-  yield formatSingleSample(processMetrics.jvmInfo, 1, runtimeLabels);
-  yield formatMemoryMetrics(usageByLimit);
-  yield formatPoolMetrics();
+  yield formatSingleSample(naming.rename(processMetrics.jvmInfo), 1, runtimeLabels);
+  yield formatMemoryMetrics(usageByLimit, naming);
+  yield formatPoolMetrics(naming);
   yield formatGcMetrics(gcMonitor);
 }
 
@@ -80,13 +85,13 @@ function parseKilobytesToBytes(value: string | undefined): number {
  * Formats memory usage by area. `nonheap` is V8's external memory, which holds most znode data. With a Java
  * heap size, `heap` includes the znodes as in ZooKeeper, so that existing heap alerts keep working.
  */
-function formatMemoryMetrics(usageByLimit: UsageByLimit): string {
+function formatMemoryMetrics(usageByLimit: UsageByLimit, naming: MetricNaming): string {
   const javaHeap = usageByLimit.get("java_heap");
   const statistics = getHeapStatistics();
   const { used_heap_size, total_heap_size, heap_size_limit, external_memory } = statistics;
   const znodeBytes = javaHeap === undefined ? 0 : getCountedExternalBytes(statistics);
   const formatGauge = (metric: MetricDefinition, heap: number, nonheap: number): string =>
-    formatLabeledSamples(metric, "area", Object.entries({ heap, nonheap }));
+    formatLabeledSamples(naming.rename(metric), "area", Object.entries({ heap, nonheap }));
   return (
     formatGauge(processMetrics.jvmMemoryBytesUsed, used_heap_size + znodeBytes, external_memory) +
     formatGauge(processMetrics.jvmMemoryBytesCommitted, total_heap_size + znodeBytes, external_memory) +
@@ -95,12 +100,12 @@ function formatMemoryMetrics(usageByLimit: UsageByLimit): string {
 }
 
 /** Formats memory usage by pool: V8 heap spaces and array buffers. */
-function formatPoolMetrics(): string {
+function formatPoolMetrics(naming: MetricNaming): string {
   const spaces = getHeapSpaceStatistics();
   const { arrayBuffers } = process.memoryUsage();
   const formatGauge = (metric: MetricDefinition, field: "space_used_size" | "space_size"): string =>
     formatLabeledSamples(
-      metric,
+      naming.rename(metric),
       "pool",
       spaces.map((space) => [space.space_name, space[field]]),
     );

@@ -164,6 +164,15 @@ export const metricsSettings = {
     default: true,
     description: "Also exports process metrics, whose names start with `jvm_` or `process_`.",
   },
+  "zabra.prometheusNames": {
+    kind: "prop",
+    type: "text",
+    default: "3.9",
+    addedIn: "Zabra",
+    description:
+      "The ZooKeeper version whose [metric names and quantiles](../monitoring/README.md#names-of-zookeeper-310) " +
+      "the exporter uses: `3.9` or `3.10`.",
+  },
   "metricsProvider.ssl.keyStore.location": {
     kind: "cfg",
     type: "path",

@@ -31,6 +31,7 @@ describe("metricsProvider.*", () => {
     expect(load({ className }).metrics).to.deep.equal({
       ports: [{ key: "metricsProvider.httpPort", address: { host: null, port: 7000 }, tls: null }],
       exportJvmInfo: true,
+      usesNamesOf310: false,
       hostNames: [],
     });
   });
@@ -46,6 +47,7 @@ describe("metricsProvider.*", () => {
       metrics: {
         ports: [{ key: "metricsProvider.httpPort", address: { host: "127.0.0.1", port: 7001 }, tls: null }],
         exportJvmInfo: false,
+        usesNamesOf310: false,
         hostNames: [],
       },
       warnings: [],
