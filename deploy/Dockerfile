@@ -17,6 +17,7 @@ ENV ZOO_CONF_DIR=/conf \
     ZOO_DATA_LOG_DIR=/datalog \
     ZOO_LOG_DIR=/logs \
     ZOOCFGDIR=/conf \
+    ZABRA_IMAGE_VARIANT=default \
     PATH=$PATH:/zabra/bin
 # Install the Kerberos library, and the tools that health checks and scripts for the original images use.
 RUN apt-get update \
@@ -39,6 +40,8 @@ ARG APACHE_VERSION=3.9.6
 RUN mkdir -p /zabra/bin \
  && ln -s zabra.js /zabra/bin/zabra \
  && ln -s zabra "/apache-zookeeper-$APACHE_VERSION-bin"
+# A login shell resets PATH.
+RUN echo 'PATH=$PATH:/zabra/bin' >/etc/profile.d/zabra.sh
 # Provide the other images' commands. These are copies, because a file that is mounted over a link replaces its target.
 COPY deploy/image-commands.sh /zabra/
 RUN for path in /etc/confluent/docker/run /usr/bin/cub /usr/bin/zookeeper-shell /usr/bin/zookeeper-server-start \
@@ -71,6 +74,8 @@ CMD ["zkServer.sh", "start-foreground"]
 # Variants for --target. Compose reattaches an anonymous volume only if the new image declares the same path.
 FROM zabra AS confluent
 ENV ZABRA_IMAGE_VARIANT=confluent
+# Health checks for Confluent's image use Bash syntax. The other images have dash, whose echo differs from Bash's.
+RUN ln --symbolic --force bash /bin/sh
 VOLUME ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log", "/etc/zookeeper/secrets"]
 
 FROM zabra AS wurstmeister

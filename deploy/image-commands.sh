@@ -2,6 +2,8 @@
 # Stands in for the scripts of the Confluent, Bitnami and wurstmeister images that Compose files use as commands and
 # health checks. The Dockerfile installs a copy under each name.
 set -eu
+# A service can set its own PATH, because the original commands do not need this directory.
+case :$PATH: in *:/zabra/bin:*) ;; *) PATH=$PATH:/zabra/bin ;; esac
 
 # Runs the shell with the arguments of Kafka's zookeeper-shell: host:port [-zk-tls-config-file file] [command]
 run_shell() {
@@ -29,6 +31,9 @@ case ${0##*/} in
     [ "$(id -u)" != 0 ] ||
       echo 'warning: the server runs as root; to keep the data writable for the Confluent image, give the data directories to user 1000 with chown -R, and add user: "1000"' >&2
     export ZABRA_IMAGE_OPTION_VARIABLES='KAFKA_HEAP_OPTS KAFKA_OPTS'
+    # A pod's command replaces the entry point, which otherwise sets this variable.
+    : "${ZABRA_IMAGE_DEFAULTS=$(NODE_OPTIONS='' node /zabra/bin/container.js --defaults "$0" "$file" || true)}"
+    export ZABRA_IMAGE_DEFAULTS
     exec zabra "$file"
     ;;
   zookeeper-shell) run_shell "$@" ;;

@@ -398,7 +398,7 @@ export const variableGroups: readonly VariableGroup[] = [
         "none",
         "Names of more variables from which the server reads JVM options.",
       ],
-      ["ZABRA_IMAGE_VARIANT", "none", "The name of the image's variant, which declares more volumes."],
+      ["ZABRA_IMAGE_VARIANT", "none", "Set in the image: `default`, or the name of the variant."],
       ["ZABRA_IMAGE_HANDLED", "none", "Names of the variables that the entry point has applied or reported."],
       [
         "ZABRA_ENV_FILES",

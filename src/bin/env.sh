@@ -13,9 +13,10 @@ if [ $# -gt 1 ] && [ "$1" = --config ]; then
   shift 2
 fi
 # The container image sets /conf, but its entry point can have written zoo.cfg elsewhere. The entry point cannot
-# export that directory to probes or to `docker exec`.
+# export that directory to probes or to `docker exec`. Without the entry point, the file can be in the
+# installation directory of another image, whose bin is a link.
 if [ -z "$config_dir_arg" ] && [ "${ZOOCFGDIR:-}" = /conf ] && [ ! -f "/conf/${ZOOCFG:-zoo.cfg}" ]; then
-  for directory in /opt/bitnami/zookeeper/conf "${ZOO_CONF_DIR:-/conf}"; do
+  for directory in "${ZOOBINDIR%/*}/conf" /opt/bitnami/zookeeper/conf "${ZOO_CONF_DIR:-/conf}"; do
     [ ! -f "$directory/${ZOOCFG:-zoo.cfg}" ] || ZOOCFGDIR=$directory
   done
 fi

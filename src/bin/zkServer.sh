@@ -65,7 +65,16 @@ check_data_dirs() {
   done
 }
 
+# Applies the container image's defaults if a pod's command has replaced the entry point. If they cannot be
+# determined, the server starts with its own, stricter defaults.
+apply_image_defaults() {
+  [ -n "${ZABRA_IMAGE_VARIANT:-}" ] && [ -z "${ZABRA_IMAGE_DEFAULTS+set}" ] || return 0
+  ZABRA_IMAGE_DEFAULTS=$(NODE_OPTIONS='' node "$package/container.js" --defaults "$ZOOBINDIR" "$ZOOCFG")
+  export ZABRA_IMAGE_DEFAULTS
+}
+
 start() {
+  apply_image_defaults
   check_data_dirs
   printf 'Starting zookeeper ... '
   find_files || fail 'FAILED TO START'
@@ -152,6 +161,7 @@ echo "Using config: $ZOOCFG" >&2
 case $subcommand in
   start) start ;;
   start-foreground)
+    apply_image_defaults
     check_data_dirs
     [ -n "${ZOO_NOEXEC:-}" ] || exec "$ZABRA_PROGRAM" "$ZOOCFG"
     "$ZABRA_PROGRAM" "$ZOOCFG"

@@ -88,7 +88,24 @@ await check(
     curl -fsS localhost:8080/commands/ruok
     ls /var/lib/zookeeper/data/version-2/log.*`;
     await podman("exec", "confluent", "sh", "-ec", script);
+    const loginScript = `cub zk-ready localhost:32181 60
+    zookeeper-shell localhost:32181 ls /
+    zkServer.sh status`;
+    await podman("exec", "confluent", "bash", "-lec", loginScript);
   },
 );
+
+for (const [name, command] of [
+  ["script", "zkServer.sh start-foreground"],
+  ["kafka", "zookeeper-server-start"],
+])
+  await check(`${command} applies the image's defaults without the entry point`, async () => {
+    const script = `printf 'dataDir=/data\\nclientPort=2181\\n' >/tmp/own.cfg; exec ${command} /tmp/own.cfg`;
+    const options = [`--name=${name}`, "--network=zoo", "--entrypoint=sh"];
+    await podman("run", "--detach", ...options, imageName, "-ec", script);
+    const probes = `curl -fsS ${name}:8080/commands/ruok; echo stat | nc -w 60 ${name} 2181 | grep Mode:`;
+    await eventually(() => podman("exec", "zoo1", "sh", "-ec", probes));
+    await podman("rm", "--force", "--time=0", name);
+  });
 
 finishAndExit(tempDir);

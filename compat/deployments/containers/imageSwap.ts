@@ -159,7 +159,7 @@ async function buildOriginal(name: string, dirs: readonly string[]): Promise<str
 /** Builds a variant of the image from the last stages of deploy/Dockerfile, which start from the image. */
 async function buildVariant(target: string): Promise<string> {
   const context = join(tempDir, `variant-${target}`);
-  mkdirSync(context);
+  mkdirSync(context, { recursive: true });
   const dockerfile = readFileSync(join(repoRoot, "deploy/Dockerfile"), "utf8");
   writeFileSync(join(context, "Dockerfile"), dockerfile.slice(dockerfile.indexOf("FROM zabra AS ")));
   const name = `localhost/zabra-variant:${target}`;
@@ -541,6 +541,21 @@ await checkSwap("wurstmeister: a read-only myid applies with and without a data 
   await write(await up("zoo1", { volumes: [myidVolume, "w2:/opt/zookeeper-3.4.13/data"] }), "/written");
   await write(await up("zoo1", { volumes: [myidVolume] }), "/written");
   await expectHealthy("grep -x 7 /data/myid", "ls /datalog/version-2/log.*");
+});
+
+await checkSwap("Confluent: the variant runs health checks that use Bash syntax in /bin/sh", async () => {
+  const variant = await buildVariant("confluent");
+  await podman(
+    "run",
+    "--detach",
+    "--name=zoo1",
+    "--network=zoo",
+    "--env=ZOOKEEPER_CLIENT_PORT=2181",
+    variant,
+  );
+  const healthCheck = "echo >/dev/tcp/localhost/2181 && [[ $(echo ruok | nc -w 60 localhost 2181) == imok ]]";
+  await eventually(() => podman("exec", "zoo1", "/bin/sh", "-c", healthCheck));
+  await expectHealthy("cub zk-ready localhost:2181 60", "zkServer.sh status");
 });
 
 finishAndExit(tempDir);

@@ -63,7 +63,7 @@ export function canOverwrite(path: string): boolean {
   return text === null || isRegenerable(text);
 }
 
-function parseValues(text: string): Map<string, string> {
+export function parseValues(text: string): Map<string, string> {
   try {
     return new Map(parseJavaProperties(text).map(({ key, value }) => [key, value.trim()]));
   } catch {

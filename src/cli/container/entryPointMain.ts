@@ -4,7 +4,8 @@ import { dirname } from "node:path";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readOptionalFile } from "./configFile.ts";
-import { parseMountInfo } from "./mounts.ts";
+import { planDirectStart } from "./directStart.ts";
+import { parseMountInfo, type ContainerFiles } from "./mounts.ts";
 import {
   dropPrivileges,
   explainPermissionError,
@@ -17,21 +18,28 @@ import { findReplacedImage } from "./variants.ts";
 /*
  * The program behind deploy/docker-entrypoint.sh. Its arguments are the container's command. It prepares the
  * files, and prints the shell commands that the entry point evaluates before it runs that command.
+ * With `--defaults <script> <zoo.cfg>`, it only prints the image's default options; see directStart.ts.
  */
 
 /** Matches the start scripts of other images, which run the entry point again (deploy/image-commands.sh). */
 const startScript =
-  /\/etc\/confluent\/docker\/run|\/opt\/bitnami\/scripts\/(zookeeper\/)?run\.sh|start-zk\.sh/;
+  /\/etc\/confluent\/docker\/run|\/opt\/bitnami\/scripts\/(zookeeper\/)?run\.sh|^\/run\.sh$|start-zk\.sh/;
+
+function readContainerFiles(): ContainerFiles {
+  const variantImage = findReplacedImage(process.env["ZABRA_IMAGE_VARIANT"]);
+  return parseMountInfo(readOptionalFile("/proc/self/mountinfo") ?? "", variantImage);
+}
+
+function formatDefaults([scriptPath, configPath]: readonly string[]): string {
+  const { options, warnings } = planDirectStart(process.env, readContainerFiles(), scriptPath, configPath);
+  for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
+  return options.join(" ");
+}
 
 function prepareContainer(command: readonly string[]): string[] {
   // The command can export more variables before it calls the start script.
   if (command.some((arg) => startScript.test(arg))) return [];
-  const variantImage = findReplacedImage(process.env["ZABRA_IMAGE_VARIANT"]);
-  const plan = planStart(
-    process.env,
-    parseMountInfo(readOptionalFile("/proc/self/mountinfo") ?? "", variantImage),
-    command[0] === "zkServer.sh",
-  );
+  const plan = planStart(process.env, readContainerFiles(), command[0] === "zkServer.sh");
   for (const warning of plan.warnings) process.stderr.write(`warning: ${warning}\n`);
   for (const note of plan.notes) process.stderr.write(`note: ${note}\n`);
   for (const dir of [...plan.dirs, ...plan.files.map(({ path }) => dirname(path))])
@@ -61,7 +69,10 @@ function prepareContainer(command: readonly string[]): string[] {
 }
 
 try {
-  process.stdout.write(prepareContainer(process.argv.slice(2)).join("\n"));
+  const args = process.argv.slice(2);
+  process.stdout.write(
+    args[0] === "--defaults" ? formatDefaults(args.slice(1)) : prepareContainer(args).join("\n"),
+  );
 } catch (error) {
   if (!(error instanceof ZabraError)) throw error;
   process.stderr.write(`${explainPermissionError(error).message}\n`);

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { parseLogLevel } from "../../server/log/levels.ts";
+import { hasOnlyCompleteLogs, type DataLocation } from "./dataLocation.ts";
 import { CONFLUENT_OPTION_VARIABLES, securityKey, type ImageName } from "./settingTables.ts";
 import { isOff, unquote, type Variables } from "./variables.ts";
 
@@ -17,8 +18,12 @@ export function selectOptionVariables(variables: Variables, images: readonly Ima
 
 /** Returns the options that the image adds to SERVER_JVMFLAGS. */
 export function buildImageFlags(variables: Variables, adminAddress: string): string[] {
-  // zoo.cfg can override this address.
-  const flags = [`-Dzookeeper.admin.serverAddress=${adminAddress}`];
+  // zoo.cfg and SERVER_JVMFLAGS can override this address, but the variables of the JVM itself cannot.
+  const addressOption = "-Dzookeeper.admin.serverAddress=";
+  const hasAddress = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"].some(
+    (name) => variables.peek(name)?.includes(addressOption) === true,
+  );
+  const flags = hasAddress ? [] : [addressOption + adminAddress];
   variables.loadFile("ZOO_SUPER_PASSWORD");
   const [password, file] = [variables.get("ZOO_SUPER_PASSWORD"), variables.get("ZOO_SUPER_PASSWORD_FILE")];
   if (password !== undefined) {
@@ -49,6 +54,16 @@ export function getWhitelistOption(
     );
   const restrictedCommands = image === "Bitnami" ? "srvr,ruok,mntr" : "srvr,ruok";
   return `-Dzookeeper.4lw.commands.whitelist=${isRestricted ? restrictedCommands : "srvr,ruok,mntr,stat,isro,conf"}`;
+}
+
+/** Returns the default option that lets the server load the data of ZooKeeper 3.4, if the data needs it. */
+export function getSnapshotOptions(location: DataLocation, warnings: string[]): string[] {
+  if (!hasOnlyCompleteLogs(location)) return [];
+  warnings.push(
+    `${location.dataDir} contains no snapshot, as is normal for ZooKeeper 3.4; replaying the logs from the ` +
+      "first transaction",
+  );
+  return ["-Dzookeeper.snapshot.trust.empty=true"];
 }
 
 const LOG_LEVEL_VARIABLES = ["LOG_LEVEL", "ZOO_LOG_LEVEL", "ZOOKEEPER_LOG4J_ROOT_LOGLEVEL"];

@@ -30,7 +30,6 @@ import {
   findOtherLocations,
   hasData,
   hasLogs,
-  hasOnlyCompleteLogs,
   hasWurstmeisterMount,
   restrictToVolumes,
   selectLocation,
@@ -49,7 +48,13 @@ import {
 import { isOnUserVolume, type ContainerFiles } from "./mounts.ts";
 import { applyScaling } from "./scaling.ts";
 import { assertCanJoin, checkLastMemberLog, formatMergeHint } from "./separateServers.ts";
-import { buildImageFlags, getWhitelistOption, readLogLevel, selectOptionVariables } from "./serverOptions.ts";
+import {
+  buildImageFlags,
+  getSnapshotOptions,
+  getWhitelistOption,
+  readLogLevel,
+  selectOptionVariables,
+} from "./serverOptions.ts";
 import { defaultsByImage, officialSettings, type ImageName } from "./settingTables.ts";
 import { reportUnknownVariables } from "./unknownVariables.ts";
 import { Variables } from "./variables.ts";
@@ -436,17 +441,10 @@ function buildDefaultOptions(
     .join(" ")
     // A start script can run the entry point a second time.
     .replace(variables.peek("ZABRA_IMAGE_FLAGS") ?? "", "");
-  const options = [
+  return [
     getWhitelistOption(configFile?.valueByKey ?? collectValues(translation), userFlags, image),
+    ...getSnapshotOptions(location, variables.warnings),
   ];
-  if (hasOnlyCompleteLogs(location)) {
-    variables.warnings.push(
-      `${location.dataDir} contains no snapshot, as is normal for ZooKeeper 3.4; replaying the logs from the ` +
-        "first transaction",
-    );
-    options.push("-Dzookeeper.snapshot.trust.empty=true");
-  }
-  return options;
 }
 
 function findOwner(path: string): number | undefined {

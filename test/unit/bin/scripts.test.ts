@@ -109,6 +109,26 @@ describe("the ZooKeeper-compatible scripts", function () {
       expect(runScript("zkServer.sh start-foreground", env).stdout).to.equal("HOME/image.cfg\n");
     });
 
+    it("finds the file next to its bin directory if the image's directory has none", () => {
+      writeFakeProgram('echo "$*"');
+      writeFileSync(join(dir, "conf", "image.cfg"), "");
+      const env = { ZOOCFGDIR: "/conf", ZOOCFG: "image.cfg" };
+      expect(runScript("zkServer.sh start-foreground", env).stdout).to.equal("HOME/conf/image.cfg\n");
+    });
+
+    it("applies the image's defaults only in the image, and only if the entry point has not run", () => {
+      writeFakeProgram('echo "$ZABRA_IMAGE_DEFAULTS"');
+      symlinkSync(join(programPath, "../zkServer.sh"), join(dir, "bin", "built.sh"));
+      const start = (env: Record<string, string>): string =>
+        runScript("built.sh start-foreground", env).stdout;
+      expect(start({ ZABRA_IMAGE_VARIANT: "default" })).to.include("admin.serverAddress=0.0.0.0");
+      expect(start({ ZABRA_IMAGE_VARIANT: "wurstmeister" }))
+        .to.include("ruok")
+        .and.not.include("0.0.0.0");
+      expect(start({ ZABRA_IMAGE_VARIANT: "default", ZABRA_IMAGE_DEFAULTS: "" })).to.equal("\n");
+      expect(start({})).to.equal("\n");
+    });
+
     it("sources zookeeper-env.sh and java.env", () => {
       writeFakeProgram('echo "$JVMFLAGS, $SERVER_JVMFLAGS, $ZABRA_ENV_FILES"');
       writeFileSync(join(dir, "conf", "zookeeper-env.sh"), "JVMFLAGS=-Da=$(echo 1)\n");

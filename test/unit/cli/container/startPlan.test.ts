@@ -18,6 +18,7 @@ import {
   defaultsByImage,
   officialSettings,
 } from "../../../../src/cli/container/settingTables.ts";
+import { planDirectStart } from "../../../../src/cli/container/directStart.ts";
 import { parseMountInfo, type ContainerFiles } from "../../../../src/cli/container/mounts.ts";
 import { runFileOperation } from "../../../../src/cli/container/privileges.ts";
 import { planStart, type StartPlan } from "../../../../src/cli/container/startPlan.ts";
@@ -1044,6 +1045,57 @@ describe("the container start plan", () => {
     writeData("/data", "/datalog");
     write("/data/myid", "2\n");
     expect(start({ ZOO_MY_ID: "2", ZOO_SERVERS: officialList }).config.ensemble?.sid).to.equal(2n);
+  });
+
+  it("keeps the AdminServer's address in JAVA_TOOL_OPTIONS", () => {
+    const env = { JAVA_TOOL_OPTIONS: "-Dzookeeper.admin.serverAddress=127.0.0.1" };
+    expect(start(env).getValue("admin.serverAddress")).to.equal("127.0.0.1");
+  });
+
+  describe("when a command replaces it", () => {
+    const [all, few] = ["srvr,ruok,mntr,stat,isro,conf", "srvr,ruok"];
+    const loopback = "admin.serverAddress=127.0.0.1";
+
+    /** Returns the AdminServer's address, and the default whitelist. */
+    function startDirectly(lines = "", env: Env = {}, script = "/zabra/bin"): (string | undefined)[] {
+      const file = write("/own/zoo.cfg", `dataDir=${root}/data\nclientPort=2181\n${lines}\n`);
+      const defaults = planDirectStart(env, getFiles(), script, file).options.join(" ");
+      const { admin } = loadConfig({ file, env: { ...env, ZABRA_IMAGE_DEFAULTS: defaults } }).config;
+      return [
+        admin === null ? "disabled" : (admin.address.host ?? "any"),
+        /whitelist=(\S+)/.exec(defaults)?.[1],
+      ];
+    }
+
+    for (const [lines, env, expected] of [
+      ["", {}, ["any", all]],
+      [loopback, {}, ["127.0.0.1", few]],
+      ["admin.enableServer=false", {}, ["disabled", few]],
+      ["", { JVMFLAGS: `-Dzookeeper.${loopback}` }, ["127.0.0.1", few]],
+      ["", { JAVA_TOOL_OPTIONS: `-Dzookeeper.${loopback}` }, ["127.0.0.1", few]],
+      ["admin.openToAnyone=true", {}, ["127.0.0.1", few]],
+      ["zabra.console=true", {}, ["127.0.0.1", all]],
+    ] as const)
+      it(`gives ${expected.join(" and ")} for "${lines}" and ${JSON.stringify(env)}`, () => {
+        expect(startDirectly(lines, env)).to.deep.equal(expected);
+      });
+
+    it("does not extend the whitelist if options come from a file", () => {
+      const env = { JVMFLAGS: `@${write("/own/options", `-Dzookeeper.${loopback}`)}` };
+      expect(startDirectly("", env)).to.deep.equal(["127.0.0.1", undefined]);
+    });
+
+    it("keeps the AdminServer on the loopback for a service of ZooKeeper 3.4", () => {
+      expect(startDirectly("", {}, "/zookeeper-3.4.14/bin")).to.deep.equal(["127.0.0.1", all]);
+      mount("/opt/zookeeper-3.4.13/data");
+      expect(startDirectly()).to.deep.equal(["127.0.0.1", all]);
+    });
+
+    it("loads the logs of ZooKeeper 3.4 without a snapshot", () => {
+      write("/data/version-2/log.1");
+      const { options } = planDirectStart({}, getFiles(), "", write("/own/zoo.cfg", `dataDir=${root}/data`));
+      expect(options).to.include("-Dzookeeper.snapshot.trust.empty=true");
+    });
   });
 
   it("binds the AdminServer to the loopback only for wurstmeister's image", () => {
