@@ -215,6 +215,8 @@ ensemble/multi-address       |  20 | code | ${hosts} ${apache} | ${ensemble}/mul
 ensemble/address-changes     |  20 | code | ${hosts} | ${ensemble}/addressChanges.ts --lag 6000 --most 10000
 ensemble/scale               |  20 | code | ${hosts} | ${ensemble}/scale.ts
 ensemble/pod-scaling         |  60 | docs | root bwrap ${hosts} python3 | npx tsx compat/deployments/deploy/scaling.ts --all
+ensemble/bitnami-chart       |  15 | code | bwrap ${hosts} ${apache} | npx tsx compat/deployments/deploy/bitnamiChart.ts
+ensemble/bitnami-chart-sasl  |  15 | code | bwrap ${hosts} ${apache} | npx tsx compat/deployments/deploy/bitnamiChart.ts --customized
 ensemble/membership-guide    |  30 | docs | ${hosts} curl | npx tsx compat/deployments/manual/membership.ts
 ensemble/stalls              |  45 | code | | npm run compat:stalls
 ensemble/rolling-upgrade     |  30 | code | git-history | ${ensemble}/rollingUpgrade.ts

@@ -1,5 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, ConnectionLossError, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
+import {
+  connect,
+  ConnectionLossError,
+  type ConnectOptions,
+  type ZooKeeper,
+} from "../../../src/client/node/nodeClient.ts";
 import type { Pod } from "./pod.ts";
 import { waitUntil } from "./simulatedCluster.ts";
 
@@ -12,15 +17,18 @@ export class WriteLoad {
   readonly errors: string[] = [];
   /** The longest interval without an acknowledged write. */
   longestGapMs = 0;
+  readonly #options: ConnectOptions;
   #lastAckMs = performance.now();
   #writeCount = 0;
   #isStopped = false;
   #writers: Promise<void>[] = [];
 
+  constructor(options: ConnectOptions = {}) {
+    this.#options = { sessionTimeoutMs: 40_000, ...options };
+  }
+
   async start(port: number): Promise<void> {
-    const clients = await Promise.all(
-      [1, 2, 3].map(() => connect(`127.0.0.1:${port}`, { sessionTimeoutMs: 40_000 })),
-    );
+    const clients = await Promise.all([1, 2, 3].map(() => connect(`127.0.0.1:${port}`, this.#options)));
     await clients[0].create("/load");
     this.#lastAckMs = performance.now();
     this.#writers = clients.map((client) => this.#runWriter(client, port));
@@ -30,7 +38,7 @@ export class WriteLoad {
     for (let client: ZooKeeper | null = initialClient; !this.#isStopped; await sleep(20)) {
       const name = `n${++this.#writeCount}`;
       try {
-        client ??= await connect(`127.0.0.1:${port}`, { sessionTimeoutMs: 40_000 });
+        client ??= await connect(`127.0.0.1:${port}`, this.#options);
         await client.create(`/load/${name}`);
         this.acknowledged.add(name);
         this.longestGapMs = Math.max(this.longestGapMs, performance.now() - this.#lastAckMs);
@@ -46,7 +54,7 @@ export class WriteLoad {
   }
 
   /** Waits for more writes to succeed, then throws unless every given pod has all acknowledged writes. */
-  async expectAllWritesOn(pods: readonly Pod[]): Promise<void> {
+  async expectAllWritesOn(pods: readonly Pick<Pod, "name" | "address">[]): Promise<void> {
     const countBefore = this.acknowledged.size;
     await waitUntil("more writes are acknowledged", () => this.acknowledged.size > countBefore + 10);
     for (const pod of pods) {
@@ -54,7 +62,7 @@ export class WriteLoad {
       let actual = new Set<string>();
       await waitUntil(`${pod.name} responds`, async () => {
         try {
-          await using client = await connect(`${pod.address}:2181`);
+          await using client = await connect(`${pod.address}:2181`, this.#options);
           await client.sync();
           actual = new Set(await client.children("/load"));
           return true;
