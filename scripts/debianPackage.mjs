@@ -14,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { UserError } from "./commands.mjs";
+import { needsLibatomic } from "./elf.mjs";
 import { writeSbom } from "./sbom.mjs";
 
 /** Debian architecture names, keyed by Node platform. */
@@ -144,6 +145,14 @@ function writePackageFiles(stagingDir, inputs) {
   writeDocumentation(preparePath, inputs);
 }
 
+/** Returns the control file with more fields, and with the dependencies that vary between Node versions. */
+export function formatControl(root, fields, executable) {
+  return readWithReplacements(join(root, "deploy", "debian", "control"), [
+    [/\n/, () => `\n${fields}\n`],
+    [/^Depends: .*/m, needsLibatomic(executable) ? "$&, libatomic1" : "$&"],
+  ]);
+}
+
 /** Writes the package to `outputDir` and returns its file name. */
 export function buildDebianPackage(outputDir, inputs) {
   const { root, version, platform, maintainer } = inputs;
@@ -158,9 +167,8 @@ export function buildDebianPackage(outputDir, inputs) {
     const sourceDir = join(root, "deploy", "debian");
     for (const file of ["preinst", "postinst", "prerm", "postrm"])
       cpSync(join(sourceDir, file), join(stagingDir, "DEBIAN", file));
-    const control = readWithReplacements(join(sourceDir, "control"), [
-      [/\n/, () => `\n${controlFields}\nInstalled-Size: ${installedSizeKiB}\n`],
-    ]);
+    const fields = `${controlFields}\nInstalled-Size: ${installedSizeKiB}`;
+    const control = formatControl(root, fields, readFileSync(inputs.program));
     writeFileSync(join(stagingDir, "DEBIAN", "control"), control);
     writeFileSync(join(stagingDir, "DEBIAN", "md5sums"), checksums);
     runShell("chmod -R u+w,go=rX .");

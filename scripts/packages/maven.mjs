@@ -7,14 +7,15 @@ import { createZip, writeZip } from "./zip.mjs";
 
 /** @typedef {import("./zip.mjs").Entry} Entry */
 
-/** The conditions under which Maven selects each platform's artifact. */
+/**
+ * The conditions under which Maven selects each platform's artifact. List only the platforms of release.yml,
+ * because a profile whose artifact is missing fails the dependency resolution of the user's whole project.
+ */
 const activationByPlatform = {
   "linux-x64": "<name>linux</name><arch>amd64</arch>",
   "linux-arm64": "<name>linux</name><arch>aarch64</arch>",
-  "darwin-x64": "<family>mac</family><arch>x86_64</arch>",
   "darwin-arm64": "<family>mac</family><arch>aarch64</arch>",
   "win32-x64": "<family>windows</family><arch>amd64</arch>",
-  "win32-arm64": "<family>windows</family><arch>aarch64</arch>",
 };
 
 /** @param {string} artifactId @param {string} version @param {string} description */

@@ -1,26 +1,17 @@
 // Derives a wheel's platform tag from the headers of its executable.
+import { needsLibatomic, readElfRequirements } from "../elf.mjs";
 
 /** @typedef {{ platform: string, arch: string | undefined, tag: string }} Target */
 
 /** @param {Buffer} file @returns {Target} */
 function inspectElf(file) {
   const [arch, machine] = { 62: ["x64", "x86_64"], 183: ["arm64", "aarch64"] }[file.readUInt16LE(18)] ?? [];
-  const readOffset = (/** @type {number} */ position) => Number(file.readBigUInt64LE(position));
-  const sections = Array.from(
-    { length: file.readUInt16LE(60) },
-    (_, index) => readOffset(40) + index * file.readUInt16LE(58),
-  );
-  // The section of type SHT_GNU_verneed links to the string table that names the required symbol versions.
-  const versionSection = sections.find((section) => file.readUInt32LE(section + 4) === 0x6ffffffe);
-  let names = "";
-  if (versionSection !== undefined) {
-    const table = sections[file.readUInt32LE(versionSection + 40)];
-    names = file.toString("latin1", readOffset(table + 24), readOffset(table + 24) + readOffset(table + 32));
-  }
-  const minors = Array.from(names.matchAll(/\0GLIBC_2\.(\d+)/g), ([, minor]) => Number(minor));
-  if (minors.length === 0)
+  const { glibcMinors } = readElfRequirements(file);
+  if (glibcMinors.length === 0)
     throw new Error("the executable is not linked against glibc; build it from an official Node.js binary");
-  return { platform: "linux", arch, tag: `manylinux_2_${Math.max(...minors)}_${machine}` };
+  // A manylinux tag promises that the wheel runs on any system with that glibc, including minimal images.
+  const system = needsLibatomic(file) ? "linux" : `manylinux_2_${Math.max(...glibcMinors)}`;
+  return { platform: "linux", arch, tag: `${system}_${machine}` };
 }
 
 /** @param {Buffer} file @returns {Target} */

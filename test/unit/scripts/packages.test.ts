@@ -1,8 +1,10 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { formatControl } from "../../../scripts/debianPackage.mjs";
 import { buildPlatformPackages } from "../../../scripts/packages/index.mjs";
 
 /** Returns the header of a 64-bit Mach-O file for arm64, with one LC_BUILD_VERSION command. */
@@ -19,6 +21,39 @@ function createPe(): Buffer {
   header.write("PE\0\0\x64\x86", 64, "latin1");
   return header;
 }
+
+/** Returns an ELF file for x64 that needs one library and glibc 2.28. It has two sections after its header. */
+function createElf(library: string): Buffer {
+  const names = Buffer.from(`\0${library}\0GLIBC_2.28\0`);
+  const file = Buffer.alloc(208);
+  file.write("\x7fELF");
+  const [dynamicHeader, namesHeader, dynamicEntry] = [64, 128, 192];
+  for (const [position, value] of [
+    [18, 62],
+    [40, dynamicHeader],
+    [58, 64],
+    [60, 2],
+    [dynamicHeader + 4, 6],
+    [dynamicHeader + 24, dynamicEntry],
+    [dynamicHeader + 32, 16],
+    [dynamicHeader + 40, 1],
+    [namesHeader + 24, file.length],
+    [namesHeader + 32, names.length],
+    [dynamicEntry, 1],
+    [dynamicEntry + 8, 1],
+  ])
+    file.writeUInt16LE(value, position);
+  return Buffer.concat([file, names]);
+}
+
+const root = fileURLToPath(new URL("../../../", import.meta.url));
+
+describe("the Debian package", () => {
+  it("depends on libatomic1 only if the executable needs it", () => {
+    expect(formatControl(root, "", createElf("libatomic.so.1"))).to.match(/^Depends: libc6.*, libatomic1$/m);
+    expect(formatControl(root, "", createElf("libc.so.6"))).to.not.include("libatomic");
+  });
+});
 
 describe("the Python and Java packages", () => {
   let directory: string;
@@ -45,6 +80,23 @@ describe("the Python and Java packages", () => {
     expect(await build(createMachO(13, 5), "darwin-arm64")).to.include(
       "zabra-1.2.3-py3-none-macosx_14_0_arm64.whl",
     );
+  });
+
+  it("are tagged manylinux only if the executable does not need libatomic", async () => {
+    expect(await build(createElf("libc.so.6"), "linux-x64")).to.include(
+      "zabra-1.2.3-py3-none-manylinux_2_28_x86_64.whl",
+    );
+    expect(await build(createElf("libatomic.so.1"), "linux-x64")).to.include(
+      "zabra-1.2.3-py3-none-linux_x86_64.whl",
+    );
+  });
+
+  it("have Maven profiles for exactly the platforms of a release", () => {
+    const list = (path: string, pattern: RegExp): string[] =>
+      Array.from(readFileSync(join(root, path), "utf8").matchAll(pattern), ([, platform]) => platform);
+    const released = list(".github/workflows/release.yml", /- platform: (\S+)/g);
+    expect(released).to.include("linux-x64");
+    expect(list("scripts/packages/maven.mjs", /"([\w-]+)": ".*<arch>/g)).to.have.members(released);
   });
 
   it("spell a prerelease version as each ecosystem requires", async () => {

@@ -179,6 +179,13 @@ func TestHelperPreservesSpacesAndBackslashesInCommand(t *testing.T) {
 	}
 }
 
+func TestHelperPassesOnlyDocumentedNodeOptions(t *testing.T) {
+	guard := `[ "$NODE_OPTIONS" = --max-old-space-size=900 ] && `
+	t.Setenv("ZABRA", writeScript(t, guard+"exec "+os.Getenv("ZABRA")+` "$@"`))
+	t.Setenv("NODE_OPTIONS", "--require /missing.js --max-old-space-size=900")
+	zabraserver.Start(t)
+}
+
 // The cleanup of this test returns only if the helper kills the script.
 func TestHelperKillsAnUnresponsiveServer(t *testing.T) {
 	t.Setenv("ZABRA", writeScript(t, os.Getenv("ZABRA")+` "$@"; kill -STOP $$`))

@@ -175,8 +175,13 @@ class HelperTest {
   }
 
   private static void startAndStop(String command, String osName) throws Exception {
+    startAndStop(command, osName, "");
+  }
+
+  private static void startAndStop(String command, String osName, String nodeOptions) throws Exception {
     var builder = new ProcessBuilder("java", "-cp", System.getProperty("java.class.path"), StartAndStop.class.getName(), osName);
     builder.environment().put("ZABRA", command);
+    builder.environment().put("NODE_OPTIONS", nodeOptions);
     Process jvm = builder.inheritIO().start();
     try {
       assertTrue(jvm.waitFor(60, TimeUnit.SECONDS));
@@ -197,6 +202,14 @@ class HelperTest {
     Path script = writeScript(directory.resolve("My Tools\\new\\zabra"), "");
     startAndStop(script.toString(), "Linux");
     startAndStop("sh \"" + script + "\"", "Linux");
+  }
+
+  @Test
+  void passesOnlyDocumentedNodeOptions(@TempDir Path directory) throws Exception {
+    Path script = writeScript(directory.resolve("zabra"), "");
+    String guard = "\n[ \"$NODE_OPTIONS\" = --max-old-space-size=900 ] || exit\n";
+    Files.writeString(script, Files.readString(script).replace("sh\n", "sh" + guard));
+    startAndStop(script.toString(), "Linux", "--require /missing.js --max-old-space-size=900");
   }
 
   @Test

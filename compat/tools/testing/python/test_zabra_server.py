@@ -139,6 +139,17 @@ def test_command_preserves_spaces_and_backslashes(template, tmp_path, monkeypatc
         assert server.tree() == {}
 
 
+def test_only_documented_node_options_reach_the_executable(tmp_path, monkeypatch):
+    script, seen = tmp_path / "zabra", tmp_path / "seen"
+    script.write_text('#!/bin/sh\necho "$NODE_OPTIONS" >"%s"\nexec %s "$@"\n' % (seen, os.environ["ZABRA"]))
+    script.chmod(0o755)
+    monkeypatch.setenv("ZABRA", str(script))
+    documented = "--max-old-space-size=900 --tls-cipher-list=DEFAULT:@SECLEVEL=2"
+    monkeypatch.setenv("NODE_OPTIONS", f"--require /missing.js {documented} --no-such-option")
+    with ZabraServer():
+        assert seen.read_text().strip() == documented
+
+
 def test_unresponsive_server_is_killed():
     with ZabraServer() as server:
         server._process.send_signal(signal.SIGSTOP)

@@ -21,6 +21,12 @@ export async function checkWheel(shell: Shell): Promise<void> {
     assert.match(await run(shell, "zabra dev --servers 0 || echo code $?"), /--servers[^]*^code 2$/m);
   });
 
+  await check("the bundled executable starts despite NODE_OPTIONS for another program", async () => {
+    const variable = "NODE_OPTIONS='--require /missing.js'";
+    assert.match(await run(shell, `${variable} ${pytest} test_lock.py`), /^1 passed/m);
+    assert.match(await run(shell, `${variable} zabra dev --help`), /--servers/);
+  });
+
   await check("zabra.testing works without pytest", async () => {
     const program = "sys.modules['pytest'] = None; import zabra.testing as z; print(z.ZabraServer().tree())";
     assert.equal(await run(shell, `python -c "import sys; ${program}"`), "{}\n");

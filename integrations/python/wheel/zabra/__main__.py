@@ -9,6 +9,10 @@ from pathlib import Path
 
 def main() -> None:
     executable = str(Path(__file__).with_name("bin") / "zabra")
+    if sys.argv[1:2] == ["dev"]:
+        from .testing import _build_environment
+
+        os.environ.update(_build_environment())
     if sys.platform == "win32":
         # Windows cannot replace a process. The child receives Ctrl-C from the console, and handles it.
         signal.signal(signal.SIGINT, lambda *_: None)
