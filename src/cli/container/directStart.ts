@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
-import type { Environment } from "../../server/config/settingsStore.ts";
+import { collectOptionSources } from "../../server/config/jvmOptionsAndEnv.ts";
+import { ConfigNotices, type Environment } from "../../server/config/settingsStore.ts";
 import { parseValues, readOptionalFile } from "./configFile.ts";
 import { hasWurstmeisterMount } from "./dataLocation.ts";
 import type { ContainerFiles } from "./mounts.ts";
@@ -15,8 +16,6 @@ import { getSnapshotOptions, getWhitelistOption } from "./serverOptions.ts";
 const pathOf34 = /\/zookeeper-3\.4\./;
 /** Matches Zabra's settings that offer more through the AdminServer than any original image does. */
 const extendedAccess = /admin\.openToAnyone|zabra\.console/;
-const optionVariable = /JVMFLAGS$|OPTS$|JAVA_(TOOL_)?OPTIONS$/;
-const argumentFile = /(^|\s)@|-XX:VMOptionsFile/;
 
 /**
  * Returns the value of ZABRA_IMAGE_DEFAULTS as a list of options, which every other source overrides.
@@ -35,19 +34,20 @@ export function planDirectStart(
   const warnings: string[] = [];
   // The server reports a missing or invalid file.
   if (!dataDir) return { options: [], warnings };
-  const flags = Object.entries(env)
-    .flatMap(([name, value]) => (optionVariable.test(name) ? (value ?? []) : []))
+  // These are the options that the server will see, including those in argument files and java.env.
+  const flags = collectOptionSources({ file: configPath, env }, new ConfigNotices())
+    .flatMap(({ args }) => args)
     .join(" ");
   const is34 =
     files.variantImage === "wurstmeister" ||
     hasWurstmeisterMount(files) ||
     [scriptPath, configPath, dataDir].some((path) => pathOf34.test(path));
-  const isLocal = is34 || [flags, ...values.keys()].some((text) => extendedAccess.test(text));
+  const hasExtendedAccess = [flags, ...values.keys()].some((text) => extendedAccess.test(text));
   const dataLogDir = values.get("dataLogDir") || dataDir;
   const options = [
-    ...(isLocal ? [] : ["-Dzookeeper.admin.serverAddress=0.0.0.0"]),
-    // An argument file can restrict the AdminServer, and the whitelist must not reveal more than it does.
-    ...(argumentFile.test(flags) ? [] : [getWhitelistOption(values, flags, "official")]),
+    ...(is34 || hasExtendedAccess ? [] : ["-Dzookeeper.admin.serverAddress=0.0.0.0"]),
+    // The whitelist must not reveal more than the AdminServer, but 3.4 has always offered these commands.
+    getWhitelistOption(values, flags, "official", hasExtendedAccess),
     ...getSnapshotOptions(
       { image: "official", dataDir: resolve(dataDir), dataLogDir: resolve(dataLogDir) },
       warnings,

@@ -45,8 +45,10 @@ export function getWhitelistOption(
   values: ReadonlyMap<string, string>,
   flags: string,
   image: ImageName,
+  isAdminServerLocal = false,
 ): string {
   const isRestricted =
+    isAdminServerLocal ||
     /-Dzookeeper\.admin\.|-Djava\.security\.auth/.test(flags) ||
     isOff(values.get("admin.enableServer") ?? "") ||
     [...values.keys()].some(

@@ -1074,16 +1074,23 @@ describe("the container start plan", () => {
       ["", { JVMFLAGS: `-Dzookeeper.${loopback}` }, ["127.0.0.1", few]],
       ["", { JAVA_TOOL_OPTIONS: `-Dzookeeper.${loopback}` }, ["127.0.0.1", few]],
       ["admin.openToAnyone=true", {}, ["127.0.0.1", few]],
-      ["zabra.console=true", {}, ["127.0.0.1", all]],
+      ["zabra.console=true", {}, ["127.0.0.1", few]],
     ] as const)
       it(`gives ${expected.join(" and ")} for "${lines}" and ${JSON.stringify(env)}`, () => {
         expect(startDirectly(lines, env)).to.deep.equal(expected);
       });
 
-    it("does not extend the whitelist if options come from a file", () => {
-      const env = { JVMFLAGS: `@${write("/own/options", `-Dzookeeper.${loopback}`)}` };
-      expect(startDirectly("", env)).to.deep.equal(["127.0.0.1", undefined]);
-    });
+    for (const setting of [loopback, "admin.openToAnyone=true"]) {
+      it(`stays local if an argument file has ${setting}`, () => {
+        const env = { JVMFLAGS: `@${write("/own/options", `-Dzookeeper.${setting}`)}` };
+        expect(startDirectly("", env)).to.deep.equal(["127.0.0.1", few]);
+      });
+
+      it(`stays local if java.env has ${setting}`, () => {
+        write("/own/java.env", `SERVER_JVMFLAGS=-Dzookeeper.${setting}\n`);
+        expect(startDirectly()).to.deep.equal(["127.0.0.1", few]);
+      });
+    }
 
     it("keeps the AdminServer on the loopback for a service of ZooKeeper 3.4", () => {
       expect(startDirectly("", {}, "/zookeeper-3.4.14/bin")).to.deep.equal(["127.0.0.1", all]);
