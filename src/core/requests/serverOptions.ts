@@ -108,7 +108,7 @@ export interface ServerOptions extends SessionOptions, LimitOptions, ThrottleOpt
   readonly traceMask?: () => bigint;
   /** Threshold, in ms, at which a request is logged as slow. Disabled if Infinity. */
   readonly slowRequestMs: number;
-  /** Returns for how much of the last `periodMs` the process was paused or its event loop was blocked. */
+  /** Returns the longest time within the last `periodMs` for which the event loop was paused or blocked. */
   readonly getStalledMs?: (periodMs: number) => number;
   /** Whether ensemble members check ACLs before passing a write to the leader. */
   readonly enableEagerAclCheck: boolean;

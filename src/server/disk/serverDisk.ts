@@ -77,7 +77,7 @@ export class ServerDisk implements StorageListener {
 
   /**
    * @param diskBackend The modules for on-disk storage. Null if all data is kept in memory.
-   * @param getStalledMs Returns for how much of the last `periodMs` the event loop was stalled.
+   * @param getStalledMs Returns the longest event-loop stall within the last `periodMs`.
    */
   constructor(
     { config, log, clock, lifecycle, flusher, stateMachines }: ServerContext,
@@ -175,7 +175,7 @@ export class ServerDisk implements StorageListener {
 
   // ---- log ---------------------------------------------------------------------------------------------
 
-  /** How long the oldest pending log sync has been running, in ms and without stalls; 0 if there is none. */
+  /** How long the oldest pending log sync has been running, in ms, less the longest stall; 0 if none. */
   get pendingSyncMs(): number {
     const pendingMs = this.#openLogs?.pendingSyncMs ?? 0;
     return pendingMs < minStallMs ? pendingMs : Math.max(0, pendingMs - this.#getStalledMs(pendingMs));

@@ -61,12 +61,12 @@ export interface Stall {
   readonly durationMs: number;
 }
 
-/** Returns for how much of the last `periodMs` the event loop may have been stalled. */
-export function sumStallsWithin(stalls: readonly Stall[], periodMs: number): number {
-  return stalls.reduce(
-    (totalMs, { ageMs, durationMs }) => totalMs + Math.max(0, Math.min(durationMs, periodMs - ageMs)),
-    0,
-  );
+/**
+ * Returns the longest stall within the last `periodMs`. The server notices an event at most that much too
+ * late. Stalls must not be added up, because the server would have noticed the event between them.
+ */
+export function getLongestStallMs(stalls: readonly Stall[], periodMs: number): number {
+  return Math.max(0, ...stalls.map(({ ageMs, durationMs }) => Math.min(durationMs, periodMs - ageMs)));
 }
 
 /**

@@ -42,6 +42,16 @@ describe("the log messages about a slow write", function () {
     expect(server.server.healthSources.disk.slowSyncs).to.deep.equal([]);
   });
 
+  it("blame the disk if the sync was still pending after several short pauses", async () => {
+    const pauseAndContinue = (sync: () => void, remainingCount: number): void => {
+      if (remainingCount === 0) return sync();
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+      setTimeout(() => pauseAndContinue(sync, remainingCount - 1), 1);
+    };
+    const warnings = await write((sync) => pauseAndContinue(sync, 6));
+    expect(warnings).to.include("fsync-ing the write ahead log took").and.include("waiting for the disk");
+  });
+
   it("blame the disk if the sync was slow", async () => {
     const warnings = await write((sync) => setTimeout(sync, 2 * delayMs));
     expect(warnings).to.include("fsync-ing the write ahead log took").and.include("waiting for the disk");
