@@ -31,7 +31,7 @@ const maxReplyRejectionMs = 3000;
 const loopScopeByCode: Readonly<Partial<Record<DisconnectCode, "address" | "session">>> = {
   oversized_request: "address",
   authentication_failed: "address",
-  oversized_reply: "session",
+  oversized_reply: "address",
   invalid_request: "session",
   authentication_required: "session",
   session_rejected: "session",

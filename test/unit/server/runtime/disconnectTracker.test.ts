@@ -72,6 +72,15 @@ describe("DisconnectTracker", () => {
     expect(getCodes()).to.deep.equal(["authentication_failed"]);
   });
 
+  it("reports oversized replies although each attempt has a new session", () => {
+    repeat(5, (i) => {
+      const connection = createConnection(i + 1);
+      tracker.onOversizedReply(connection, frame);
+      tracker.onDisconnect(connection, DisconnectReason.clientDisconnected);
+    });
+    expect(getCodes()).to.deep.equal(["oversized_reply"]);
+  });
+
   it("does not blame an oversized reply for a much later disconnect", () => {
     const connection = createConnection(1);
     tracker.onOversizedReply(connection, frame);
