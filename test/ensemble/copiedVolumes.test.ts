@@ -282,7 +282,7 @@ describe("copied volume detection", function () {
       pod.storeMembers([...pod.servers, ...extraServers]);
       writeFileSync(join(pod.dataDir, "members.location"), "");
       expect(await tryPrepare(pod)).to.include(
-        extraServers.length > 0 ? "members.location is corrupt; delete the file" : "version=1",
+        extraServers.length > 0 ? "members.location is corrupt; if this volume is a copy" : "version=1",
       );
     });
 

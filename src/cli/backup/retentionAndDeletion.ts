@@ -236,7 +236,7 @@ export async function deleteHistory(backupsDir: string, nameOrPath: string, isFo
     throw new ZabraError(
       `${nameOrPath} belongs to the same history as the newest backup, so nothing was deleted`,
       "if you restored by copying files, the history is still active and retention will prune its old " +
-        "backups. Otherwise, restore the data and take a new backup first",
+        "backups. If the ensemble has lost its data, restore the data and take a new backup first",
       { code: "FAILED" },
     );
   if (!isForced) {
@@ -300,8 +300,9 @@ export async function checkHistoryRestored(
     throw new ZabraError(
       `${dir} may not have been restored, so nothing was deleted: ${formatCount(missingCount)} of its ` +
         `${formatCount(znodeHashes.size)} persistent znodes are missing or different in the newest backup`,
-      "restore this backup and take a new backup first. If you are sure that you no longer need its " +
-        "data, add --force",
+      "if you need its data, restore this backup and take a new backup first. A restore discards all later " +
+        "writes, unless you limit it with --path. If you are sure that you no longer need its data, " +
+        "add --force",
       { code: "FAILED" },
     );
   }

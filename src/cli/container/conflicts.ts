@@ -143,7 +143,7 @@ export function assertTlsOnly(
   files: ContainerFiles,
   variables: Variables,
   translation: Translation,
-  { image, dataDir }: DataLocation,
+  { image, dataDir, dataLogDir }: DataLocation,
 ): void {
   if (!isConfluentTlsOnly(variables)) return;
   const source = listPlaintextSources(variables, translation).find((name) => !name?.startsWith("ZOOKEEPER_"));
@@ -154,10 +154,13 @@ export function assertTlsOnly(
     `${variable ?? `Bitnami's default for ${dataDir}`} opens a plaintext port, but the ZOOKEEPER_* ` +
     "variables describe a TLS-only server";
   const leftover = source === "ZOO_CFG_EXTRA" ? `the port in ${source}` : (source ?? "Bitnami's variables");
+  const logStep =
+    dataLogDir === dataDir ? "" : `move the logs in ${dataLogDir} to a volume at /var/lib/zookeeper/log, `;
   const hint =
     "to allow plaintext, set ZOOKEEPER_CLIENT_PORT. To accept only TLS, " +
     (variable === undefined
-      ? `move the data in ${dataDir} to a volume at /var/lib/zookeeper/data, and unmount the old directory`
+      ? `stop the container, move the data in ${dataDir} to a volume at /var/lib/zookeeper/data, ` +
+        `${logStep}and unmount the old directory`
       : `remove ${leftover}, which Confluent's image ignores`);
   const isOtherImage =
     ![files.variantImage, image].includes("Confluent") && (image !== "official" || hasData(dataDir));

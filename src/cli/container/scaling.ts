@@ -34,8 +34,8 @@ export function applyScaling(
   if (!readdirSync(dataDir).some((name) => name === markerName || name.startsWith("zoo.cfg.dynamic.")))
     throw new ZabraError(
       `ZOO_SERVERS lacks server.${id}, and ${dataDir} contains data but no member list`,
-      "set ZOO_SERVERS to the list that the ensemble last used, or empty this server's volumes if it was " +
-        "never a member",
+      "set ZOO_SERVERS to the list that the ensemble last used. If this server was never a member, move " +
+        "the contents of its volumes to a backup directory",
     );
   return [];
 }

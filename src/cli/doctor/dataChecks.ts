@@ -243,7 +243,11 @@ function checkSequenceCounters({ tree }: DryRunResult): Finding[] {
     loss:
       "none, but at the limit, sequential creates under that znode fail with NodeExists or reuse numbers, " +
       "which breaks locks and queues",
-    next: `if clients create sequential znodes there, stop them when ${path} has no children, and then delete that znode and create it again`,
+    next:
+      path === "/"
+        ? "if clients create sequential znodes there, configure them to use another parent znode"
+        : `if clients create sequential znodes there, stop them when ${path} has no children, and then ` +
+          "delete that znode and create it again with the same data and ACL",
   }));
 }
 

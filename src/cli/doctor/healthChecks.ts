@@ -44,8 +44,8 @@ const adviceByCode: Readonly<Record<Exclude<HealthCondition["code"], "client_rec
     loss: "none, because clients receive an error for each rejected request",
     next:
       "find the largest subtrees with zabra shell du, or a client that leaks watches with the AdminServer " +
-      "command top_clients. Delete those znodes or stop that client. Otherwise, raise the limit that the " +
-      "server's log names after 'memory:', and restart the server",
+      "command top_clients. Delete the znodes that you no longer need, or stop that client. Otherwise, " +
+      "raise the limit that the server's log names after 'memory:', and restart the server",
   },
   read_only: createOutageAdvice("restore the quorum"),
   clients_not_served: { kind: "server", weight: "note", loss: "none", next: null },

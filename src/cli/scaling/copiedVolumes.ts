@@ -195,9 +195,14 @@ function readLocation(dataDir: string): DeploymentLocation | null {
     return { server: parseQuorumServer(BigInt(sid), value), domain };
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
-    throw new ZabraError(`${file} is corrupt`, "delete the file so that the server recreates it", {
-      code: "MEMBERS",
-    });
+    throw new ZabraError(
+      `${file} is corrupt`,
+      "if this volume is a copy, copy the file from the original volume again. Otherwise, delete the " +
+        "file so that the server recreates it",
+      {
+        code: "MEMBERS",
+      },
+    );
   }
 }
 

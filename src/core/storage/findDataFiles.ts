@@ -149,7 +149,8 @@ export async function listExistingDir(
   if (entries !== null) return entries;
   throw new ZabraError(
     `the data directory ${directory} existed at startup but is now missing`,
-    "mount or restore the directory",
+    "mount its volume again. If the directory was deleted, run zabra doctor, because an older copy would " +
+      "lack the latest writes",
     { code: "LOST_FOLDER" },
   );
 }

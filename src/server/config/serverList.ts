@@ -179,10 +179,10 @@ function selectStoredMemberList(
   settings.notices.warn(
     isActive
       ? `${storedList.file} contains the members from the last reconfiguration and counts instead of the ` +
-          `older list in ${configFile}; update that list to match, or delete ${storedList.file} to use ` +
-          "the older list"
+          `older list in ${configFile}; update that list to match`
       : `${configFile} has other members than before the last reconfiguration, so its list takes ` +
-          `precedence; delete ${storedList.file}`,
+          `precedence; if that list is correct and all servers have it, delete ${storedList.file}. ` +
+          "Otherwise, two leaders could be elected, so configure the members listed in that file and restart",
   );
   return isActive ? storedList : null;
 }

@@ -506,8 +506,8 @@ async function yieldBetweenSlices({ context, isMemoryLow }: RestoreDeps): Promis
   if (isMemoryLow())
     throw new ZabraError(
       "not enough memory to hold the restored tree alongside the current one",
-      "No data was changed. Give the server more memory, or stop it and restore from the file " +
-        "(docs/backup.md#restore)",
+      "No data was changed. Give the server more memory, or stop all servers and restore from the file " +
+        "(docs/reference/backups.md#restoring-from-a-snapshot-file)",
       { code: "NO_MEMORY" },
     );
 }

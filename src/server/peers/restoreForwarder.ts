@@ -208,8 +208,8 @@ function toFailureOutcome(error: unknown): RestoreOutcome {
 /** The explanation and hint given when the leader closes the connection instead of accepting a snapshot. */
 const unsupportedLeaderMessage =
   "the leader closed the connection, so it may be an Apache ZooKeeper server. Either stop the leader " +
-  "so that a Zabra server takes over and then send the snapshot again, or restore from files " +
-  "(docs/backup.md#restore)";
+  "so that a Zabra server takes over and then send the snapshot again, or stop all servers and restore " +
+  "from the file (docs/reference/backups.md#restoring-from-a-snapshot-file)";
 
 /** The member services that a restore needs. */
 interface RestoreForwarderDeps extends RestoreSocketDeps {

@@ -296,7 +296,7 @@ describe("dynamic configuration files", () => {
       writeFileSync(file, `${readFileSync(file, "utf8")}\nserver.4=127.0.0.1:2004:3004:participant`);
       const { config, warnings: loadWarnings } = loadConfig({ file });
       expect([...(config.ensemble?.config.servers.keys() ?? [])]).to.deep.equal([1n, 2n, 3n, 4n]);
-      expect(loadWarnings.join()).to.match(/has other members .*; delete .*zoo\.cfg\.dynamic\.100000005/);
+      expect(loadWarnings.join()).to.match(/has other members .*, delete .*zoo\.cfg\.dynamic\.100000005/);
     });
 
     it("cause only a warning if zoo.cfg.bak cannot be written", () => {
