@@ -146,7 +146,7 @@ function formatNightlyRows(share, diffMinutes, diffSeeds) {
 fuzz/frames                  | 330 | code | | ZABRA_TEST_POISON=1 npm run fuzz -- --frames ${scale(10_000_000)}
 fuzz/text                    | 330 | code | | npm run fuzz:text -- --inputs ${scale(20_000)}
 disk/simulated               | 330 | code | | SEEDS=${scale(300)} npm test -- test/simulation/disk.test.ts --timeout 1800000
-disk/advice                  |  15 | code | linux | WHOLE=1 npm test -- test/advice
+disk/advice                  |  30 | code | linux | WHOLE=1 npm test -- test/advice
 simulate/seeds               | 330 | code | | npm run simulate -- --count ${scale(2000)}
 simulate/five                | 330 | code | | npm run simulate -- --servers 5 --count ${scale(800)}
 simulate/mixed               | 330 | code | git-history | npm run simulate -- --mixed --count ${scale(600)}

@@ -6,9 +6,23 @@
  * what the text says, restarts twice, and checks the data.
  */
 export const testedAdvice: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "cli/backup/backupCommand.ts": {
+    "delete <> from it": "backs up all writes after the state file of a former observer is deleted",
+  },
+  "cli/backup/restoreCommand.ts": {
+    "use --force": "restores what is left of an incomplete backup with --force",
+  },
+  "cli/backup/retentionAndDeletion.ts": {
+    "add --force": "deletes only the named backup with --force",
+    "restore the data and take": "once its data is restored and backed up",
+    "restore the data if necessary": "once its data is restored and backed up",
+    "restore this backup and take": "once its data is restored and backed up",
+    "delete an old backup: <>": "keeps the last intact backup if a full volume is freed",
+  },
   "cli/backup/takeBackup.ts": {
     "mount the log volume": "serves all writes once the log volume is mounted",
     "mount the member's dataLogDir volume": "is mounted again after a start from the last shutdown",
+    "mount the member's current dataLogDir": "once the current log volume replaces a stale one",
   },
   "cli/config/preflightChecks.ts": {
     "create the file <>": "creates a database only once with the initialize file",
@@ -16,18 +30,26 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   "cli/container/conflicts.ts": {
     "remove the mount of that": "serves the chosen data after the conflicting ${choice} is unmounted",
     "remove the volume that contains": "serves the chosen data after the conflicting ${choice} is unmounted",
+    "move the data in <>": "serves Bitnami's data after it is moved to Confluent's volumes",
+    "move the logs in <>": "serves Bitnami's data after it is moved to Confluent's volumes",
+    "unmount the old directory": "serves Bitnami's data after it is moved to Confluent's volumes",
   },
   "cli/container/confluentChecks.ts": {
     "mount them at /var/lib/zookeeper/data and": "serves all writes after Confluent's log volume is mounted",
     "Mount a named volume there": "serves all writes after Confluent's log volume is mounted",
     "ZABRA_ACCEPT_MISSING_LOGS=true":
       "serves the last snapshot after one start that accepts the missing logs",
+    "--renew-anon-volumes": "volumes are reattached and the anonymous ones renewed",
   },
   "cli/container/dataLocation.ts": {
     "rename the version-2 directories of": "serves the chosen data after the other data is ${choice}",
     "remove its volumes from this": "serves the chosen data after the other data is ${choice}",
     "rename version-2 in the log": "serves the latest logs after the logs of the other image are ${choice}",
     "remove that image's mounts": "serves the latest logs after the logs of the other image are ${choice}",
+    "--renew-anon-volumes": "serves the data on named volumes after the anonymous volumes are renewed",
+  },
+  "cli/container/scaling.ts": {
+    "move the contents of its": "adds a server whose unrelated data is moved to a backup directory",
   },
   "cli/container/separateServers.ts": {
     "Replace the version-2 directories of": "forms an ensemble from separate servers with the chosen data",
@@ -38,6 +60,7 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
     "restore a backup": "serves a restored backup after a digest mismatch",
     "mv -n": "s are moved with the doctor's command",
     "mount or restore the missing": "serves all writes once the log volume is mounted",
+    "delete that znode and create": "resets a sequence counter whose znode is deleted and created again",
   },
   "cli/doctor/directoryChecks.ts": {
     "move the logs before you": "keeps the logs that are moved to a new dataLogDir of a running server",
@@ -48,6 +71,14 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   },
   "cli/doctor/diskSpaceChecks.ts": {
     "delete old files with zabra": "keeps all writes if a full volume is purged with the printed command",
+  },
+  "cli/doctor/healthChecks.ts": {
+    "Delete the znodes that you": "accepts writes again after the subtree that fills the memory is deleted",
+  },
+  "cli/doctor/podHints.ts": {
+    "remount the transaction log volume": "keeps all writes if a pod without its log volume is",
+    "--repair": "pod is repaired with the printed command",
+    "trust.empty=true": "keeps all writes after one start of a pod with snapshot.trust.empty",
   },
   "cli/doctor/quorumChecks.ts": {
     "mount any missing volume": "keeps all writes if the log volumes of a majority are mounted late",
@@ -65,13 +96,36 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
     "move <> to the backup": "loses only the writes that the doctor names in a repair",
     "truncate <> at offset <>": "loses only the writes that the doctor names in a repair",
   },
+  "cli/observe/dataDirectory.ts": {
+    "replace its contents with {}": "keeps the observer's data after its corrupt state file is replaced",
+    "delete its myid file": "keeps the observer's data after the myid file of a former member is deleted",
+  },
   "cli/scaling/bootstrapEnsemble.ts": {
     "mount the log volume": "keeps all writes if the log volumes of a majority are mounted late",
     "clear <> as well so": "syncs after the dataDir of a scaled member without logs is cleared",
   },
+  "cli/scaling/copiedVolumes.ts": {
+    "copy the file from the": "keeps all writes if a corrupt members.location is",
+    "delete the file so that": "keeps all writes if a corrupt members.location is",
+  },
   "cli/scaling/kubernetes/kubectlHints.ts": {
-    "touch <>": "waits for an operator when two of three pods lose their volumes",
-    "resync this server": "a pod that has lost only its transaction logs does not start",
+    "touch <>": "continues with the last member's data after the printed touch command",
+    "resync this server": "keeps all writes if a pod without its log volume is",
+  },
+  "cli/scaling/problemMessages.ts": {
+    "restore the volumes of those": "keeps all writes if the lost volumes of",
+    "restore a backup": "serves a backup in a new ensemble after all members lose their data",
+  },
+  "cli/scaling/replicasFile.ts": {
+    "touch <>": "continues with the last member's data after the printed touch command",
+    "delete the contents of dataDir": "serves a backup in a new ensemble after all members lose their data",
+  },
+  "cli/serve/diskFailureRestart.ts": {
+    "mount it": "keeps all writes if an unmounted volume is mounted while the member waits",
+  },
+  "cli/transfer/applyImportOrRestore.ts": {
+    "delete it recursively": "recreates a container znode that is deleted as zabra",
+    "delete it": "recreates a container znode that is deleted as zabra",
   },
   "core/storage/automaticRepair.ts": {
     "Replace the disk": "recovers from too many repairs after",
@@ -81,6 +135,9 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
     "create the file <>": "creates a database only once with the initialize file",
   },
   "core/storage/errors.ts": { "Restore <> only if you": "with an exact copy" },
+  "core/storage/fileSystem.ts": {
+    "Mount or repair the disk": "keeps all writes if a disk that fails during the startup is repaired",
+  },
   "core/storage/finalSnapshot.ts": {
     "rename it to <> while": "recovers the last writes from the renamed snapshot of its shutdown",
   },
@@ -89,6 +146,7 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
     "move the <>s to <>": "s are moved as the server says",
     "move the <>s from <>":
       "keeps the live logs if both directories have logs and the settings are unchanged",
+    "mount its volume again": "keeps all writes if a log volume that disappears at runtime is mounted again",
   },
   "core/storage/misnamedSnapshots.ts": {
     "rename the file to snapshot": "serves a backup that is renamed as the server says",
@@ -124,6 +182,10 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
     "move the logs that do": "keeps the logs of an earlier release if dataLogDir is empty",
   },
   "server/config/myid.ts": { "delete the file": "keeps the data if an invalid myid file is deleted" },
+  "server/config/serverList.ts": {
+    "delete <>": "keeps all writes if an edited list in zoo.cfg is",
+    "delete <> on all servers": "serves a copy of the data after the original's member lists are deleted",
+  },
   "server/disk/dataDirMountCheck.ts": {
     "copy the data to volumes": "keeps the data that is copied from anonymous volumes to named volumes",
     "restore the backup": "keeps the data of a directory that ends with the server through a backup",
@@ -136,6 +198,17 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   },
   "server/disk/nodeFileSystem.ts": {
     "mount or restore its target": "serves the data once the target of a symlink is mounted",
+  },
+  "server/disk/serverDisk.ts": {
+    "unmount it or reboot before": "keeps all writes after a reboot drops a failed write from the page cache",
+  },
+  "server/disk/snapshotAndRestore.ts": {
+    "restore from the file (docs/reference/backups.md#restoring-from-a-snapshot-file)":
+      "serves a snapshot file on all members after",
+  },
+  "server/peers/restoreForwarder.ts": {
+    "restore from the file (docs/reference/backups.md#restoring-from-a-snapshot-file)":
+      "serves a snapshot file on all members after",
   },
 };
 
@@ -181,37 +254,4 @@ export const unrelatedClauses: Readonly<Record<string, readonly string[]>> = {
   "server/net/listenErrors.ts": ["restore DNS or add the"],
   "server/tls/protocolsAndCiphers.ts": ["remove it"],
   "server/tls/storeContent.ts": ["replace it with a PEM"],
-};
-
-/** Advice that no test follows to the end yet. Do not add to this list. */
-export const untestedAdvice: Readonly<Record<string, readonly string[]>> = {
-  "cli/backup/backupCommand.ts": ["delete <> from it"],
-  "cli/backup/restoreCommand.ts": ["use --force"],
-  "cli/backup/retentionAndDeletion.ts": [
-    "add --force",
-    "restore the data and take",
-    "restore the data if necessary",
-    "restore this backup and take",
-    "delete an old backup: <>",
-  ],
-  "cli/backup/takeBackup.ts": ["mount the member's current dataLogDir"],
-  "cli/container/conflicts.ts": ["move the data in <>", "unmount the old directory"],
-  "cli/container/confluentChecks.ts": ["--renew-anon-volumes"],
-  "cli/container/dataLocation.ts": ["--renew-anon-volumes"],
-  "cli/container/scaling.ts": ["empty this server's volumes if"],
-  "cli/doctor/dataChecks.ts": ["delete that znode and create"],
-  "cli/doctor/healthChecks.ts": ["Delete those znodes or stop"],
-  "cli/doctor/podHints.ts": ["remount the transaction log volume", "--repair", "trust.empty=true"],
-  "cli/observe/dataDirectory.ts": ["replace its contents with {}", "delete its myid file"],
-  "cli/scaling/copiedVolumes.ts": ["delete the file so that"],
-  "cli/scaling/problemMessages.ts": ["restore the volumes of those", "restore a backup"],
-  "cli/scaling/replicasFile.ts": ["touch <>", "delete the contents of dataDir"],
-  "cli/serve/diskFailureRestart.ts": ["mount it"],
-  "cli/transfer/applyImportOrRestore.ts": ["delete it recursively", "delete it"],
-  "core/storage/fileSystem.ts": ["Mount or repair the disk"],
-  "core/storage/findDataFiles.ts": ["mount or restore the directory"],
-  "server/config/serverList.ts": ["delete <> to use the", "delete <>", "delete <> on all servers"],
-  "server/disk/serverDisk.ts": ["unmount it or reboot before"],
-  "server/disk/snapshotAndRestore.ts": ["restore from the file (docs/backup.md#restore)"],
-  "server/peers/restoreForwarder.ts": ["restore from files (docs/backup.md#restore)"],
 };

@@ -139,4 +139,57 @@ describe("advice from the container's entry point", function () {
     enter({ ...confluent, [name]: value });
     await expectServed(confluent);
   });
+
+  // Only the nightly run has the rest.
+  if (process.env["WHOLE"] !== "1") return;
+
+  /** Does what `--renew-anon-volumes` does to the volumes that the image declares. */
+  function renewAnonymousVolumes(): void {
+    for (const dir of Object.values(official))
+      if (!mountPoints.includes(dir)) rmSync(dir, { recursive: true, force: true });
+  }
+
+  it("serves the data on named volumes after the anonymous volumes are renewed", async () => {
+    mount(...Object.values(confluentDirs));
+    await write(confluentDirs, paths);
+    await write(official, ["/other"]);
+    expect(await getError(confluent)).to.match(/are not on anonymous volumes, .* --renew-anon-volumes/);
+    renewAnonymousVolumes();
+    await expectServed(confluent);
+  });
+
+  it("serves all writes after Confluent's volumes are reattached and the anonymous ones renewed", async () => {
+    mount(confluentDirs.dataDir);
+    await write(confluentDirs, paths);
+    moveFiles(confluentDirs.dataLogDir, join(root, "dangling"));
+    expect(await getError(confluent)).to.match(/mount them at .* --renew-anon-volumes/);
+    // An earlier attempt with the default image has left data in that image's anonymous volumes.
+    await write(official, ["/other"]);
+    mount(confluentDirs.dataLogDir);
+    moveFiles(join(root, "dangling"), confluentDirs.dataLogDir);
+    renewAnonymousVolumes();
+    await expectServed(confluent);
+  });
+
+  for (const hasLogDir of [false, true])
+    it(`serves Bitnami's data after it is moved to Confluent's volumes, ${hasLogDir ? "with" : "without"} a log volume`, async () => {
+      const tlsOnly = { ZOOKEEPER_SECURE_CLIENT_PORT: "2281" };
+      const dataDir = join(root, "bitnami/zookeeper/data");
+      const dataLogDir = hasLogDir ? official.dataLogDir : dataDir;
+      mount(...new Set([dataDir, dataLogDir]));
+      await write({ dataDir, dataLogDir }, paths);
+      const { warnings } = planStart(tlsOnly, { root, mountPoints, anonymousVolumes: [] });
+      const steps = warnings.join().matchAll(/move the \w+ in (\S+) to a volume at ([\w/]+)/g);
+      for (const [, from, to] of steps) {
+        mount(join(root, to));
+        moveFiles(from, join(root, to));
+      }
+      expect(warnings.join()).to.include("unmount the old directory");
+      unmount(dataDir);
+      expect(planStart(tlsOnly, { root, mountPoints, anonymousVolumes: [] }).warnings.join()).not.to.include(
+        "plaintext",
+      );
+      // The variables of a server with a key store would select the same directories.
+      await expectServed(confluent);
+    });
 });

@@ -277,6 +277,20 @@ describe("advice for an ensemble member", function () {
     await expectRecovered();
   });
 
+  it("keeps all writes if a log volume that disappears at runtime is mounted again", async () => {
+    await start(third);
+    renameSync(getLogDir(third), `${third.dir}-volume`);
+    const message = third.waitForLog(/existed at startup but is now missing/);
+    // The member checks its log directory when it synchronizes with a leader.
+    await Promise.all([first.stop(), second.stop()]);
+    await launch(first);
+    expect(await message).to.include("mount its volume again");
+    await stopAll();
+    rmSync(getLogDir(third), { recursive: true, force: true });
+    renameSync(`${third.dir}-volume`, getLogDir(third));
+    await expectRecovered();
+  });
+
   it("rejoins after the record of its last log is deleted", async () => {
     const location = { image: "Confluent", ...getDirs(third) } as const;
     const check = async (): Promise<unknown> =>

@@ -36,9 +36,9 @@ export async function runDoctor({ dataDir, dataLogDir }: Dirs): Promise<string> 
 }
 
 /** Runs a printed command in a shell. */
-export async function runCommand(command: string): Promise<string> {
+export async function runCommand(command: string, env = process.env): Promise<string> {
   const zabra = [process.execPath, ...zabraArgs].map(quoteShellArg).join(" ");
-  return (await promisify(execFile)("sh", ["-c", `zabra() { ${zabra} "$@"; }; ${command}`])).stdout;
+  return (await promisify(execFile)("sh", ["-c", `zabra() { ${zabra} "$@"; }; ${command}`], { env })).stdout;
 }
 
 export function moveFiles(from: string, to: string, prefix = ""): void {

@@ -1,11 +1,12 @@
 // Preload this module with `--import` to inject disk faults. While FAULT_DIR has a file named `failing`,
 // fdatasync fails with EIO, and with `untruncatable` so does ftruncate. A file named `stall` makes the next
-// fsyncSync block for the number of milliseconds in that file.
+// fsyncSync block for the number of milliseconds in that file. A file named `mountinfo` replaces the mount
+// table.
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 
-const { fdatasync, fsyncSync, ftruncate } = fs;
+const { fdatasync, fsyncSync, ftruncate, readFileSync } = fs;
 const getPath = (name: string): string => join(process.env["FAULT_DIR"] ?? "", name);
 
 function fail(done: fs.NoParamCallback): void {
@@ -17,6 +18,10 @@ Object.assign(fs, {
     fs.existsSync(getPath("failing")) ? fail(done) : fdatasync(fd, done),
   ftruncate: (fd: number, length: number, done: fs.NoParamCallback) =>
     fs.existsSync(getPath("untruncatable")) ? fail(done) : ftruncate(fd, length, done),
+  readFileSync(path: fs.PathOrFileDescriptor, encoding?: BufferEncoding) {
+    const isReplaced = path === "/proc/self/mountinfo" && fs.existsSync(getPath("mountinfo"));
+    return readFileSync(isReplaced ? getPath("mountinfo") : path, encoding);
+  },
   fsyncSync(fd: number) {
     if (fs.existsSync(getPath("stall"))) {
       const stallMs = Number(fs.readFileSync(getPath("stall"), "utf8"));

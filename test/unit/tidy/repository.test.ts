@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { testedAdvice, unrelatedClauses, untestedAdvice } from "../../advice/adviceTable.ts";
+import { testedAdvice, unrelatedClauses } from "../../advice/adviceTable.ts";
 import { findDataAdvice } from "./dataAdvice.ts";
 import { layerOrder } from "./layerOrder.ts";
 import { findTextMatching, textSourceByFile } from "./textMatching.ts";
@@ -272,7 +272,7 @@ describe("advice about data", () => {
     const tested = Object.entries(testedAdvice).flatMap(([file, titles]) =>
       flatten({ [file]: Object.keys(titles) }),
     );
-    const listed = [...tested, ...flatten(unrelatedClauses), ...flatten(untestedAdvice)];
+    const listed = [...tested, ...flatten(unrelatedClauses)];
     expect(
       found.filter((clause) => !listed.includes(clause)),
       "advice without a test",
@@ -281,15 +281,10 @@ describe("advice about data", () => {
       listed.filter((clause) => !found.includes(clause)),
       "rows without advice",
     ).to.deep.equal([]);
-    expect(flatten(untestedAdvice), "new advice needs a test").to.have.length.at.most(36);
   });
 
   it("has the tests that the table names", () => {
-    const files = [
-      ...listFiles(["test/advice", "test/cli/doctor"], ".test.ts"),
-      "compat/deployments/deploy/scaling.ts",
-    ];
-    const text = files.map(readText).join();
+    const text = listFiles(["test/advice", "test/cli/doctor"], ".test.ts").map(readText).join();
     const titles = Object.values(testedAdvice).flatMap((titleByClause) => Object.values(titleByClause));
     expect(titles.filter((title) => !text.includes(title))).to.deep.equal([]);
   });
