@@ -134,7 +134,10 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   "core/storage/dbAutocreate.ts": {
     "create the file <>": "creates a database only once with the initialize file",
   },
-  "core/storage/errors.ts": { "Restore <> only if you": "with an exact copy" },
+  "core/storage/errors.ts": {
+    "Restore <> only if you": "with an exact copy",
+    "mount that volume at dataLogDir": "rejects the data volume in place of the log volume",
+  },
   "core/storage/fileSystem.ts": {
     "Mount or repair the disk": "keeps all writes if a disk that fails during the startup is repaired",
   },

@@ -159,16 +159,86 @@ describe("advice for an ensemble member", function () {
     it(`syncs a member with ${problem} from the leader instead of repairing it`, async () => {
       forgetShutdown(third);
       damage();
-      expect(await runDoctor(getDirs(third))).to.match(/^if the other members have a leader, stop this/m);
+      expect(await runDoctor(getDirs(third))).to.match(
+        /^if the other voters .* without this server, stop this/m,
+      );
       const text = await runDoctorOnHost(third);
       expect(text).not.to.match(/--repair|trust\.empty|initialize/);
       const dirs = readAdvice(
         text,
-        /reports a leader, so stop this server, move the files in (\S+) and (\S+) to/,
+        /without this server, so stop this server, move the files in (\S+) and (\S+) to/,
       );
       for (const dir of dirs) moveFiles(dir, `${third.dir}-backup`);
       await expectRecovered();
     });
+
+  function corruptLog(member: TestMember): void {
+    const names = readdirSync(getLogDir(member)).filter((name) => name.startsWith("log."));
+    const log = join(getLogDir(member), names[0]);
+    const bytes = readFileSync(log);
+    const offset = bytes.indexOf("/b");
+    writeFileSync(log, bytes.fill(7, offset, offset + 2));
+  }
+
+  it("advises a resync only if no quorum needs the server, and a backup before it", async () => {
+    await start(third);
+    corruptLog(first);
+    expect(await runDoctorOnHost(first)).to.match(/back up the data first.* move the files in/);
+    await third.stop();
+    await expectZnodes(getAddress(first), paths);
+    expect(await runDoctorOnHost(first))
+      .to.include("back up the data first")
+      .and.not.include("move the files");
+  });
+
+  it("repairs a member that can resync only with --yes, and after a warning", async () => {
+    forgetShutdown(third);
+    corruptLog(third);
+    await runDoctorOnHost(third);
+    const repair = (option: string): Promise<string> =>
+      runCommand(`zabra doctor ${third.dir}.cfg --repair ${option} </dev/null 2>&1 || true`);
+    expect(await repair(""))
+      .to.include("loses nothing")
+      .and.not.include("Repair plan");
+    expect(await repair("--yes")).to.match(/loses nothing.*Repair plan.*repair complete/s);
+  });
+
+  it("advises the repair of a corrupt member before the initialize file", async () => {
+    await stopAll();
+    for (const member of ensemble.members) forgetShutdown(member);
+    corruptLog(first);
+    for (const member of [second, third]) rmSync(getLogDir(member), { recursive: true });
+    const [message] = await Promise.all([
+      launchUntil(second, /file named initialize/),
+      launch(first),
+      launch(third),
+    ]);
+    const args = {
+      ...createDefaultConnectionArgs(),
+      server: ensemble.members.map(getAddress).join(),
+      timeoutMs: 500,
+    };
+    const diagnoseRemotely = async (): Promise<string> =>
+      formatFindings(await withProgress("", () => diagnoseServers(args)));
+    const advice = /first repair each corrupt member.* initialize .* Never give that file to a quorum/;
+    expect(message).to.match(advice);
+    expect(await diagnoseRemotely())
+      .to.match(/^too few members have their data/m)
+      .and.match(advice);
+
+    // With the override, this member keeps trying to follow a member that does not lead.
+    await second.stop();
+    writeFileSync(join(second.dir, "initialize"), "");
+    await launchUntil(second, /FOLLOWING|LEADING/);
+    expect(await diagnoseRemotely()).not.to.match(/same myid|although \S+ (has one|is the leader)/);
+    expect(await readAll(connect(clientPort, getHost(3)).end("hlth"))).to.match(advice);
+
+    await first.stop();
+    await runDoctorOnHost(first);
+    await runCommand(`zabra doctor ${first.dir}.cfg --repair --yes`);
+    await Promise.all([waitForServing(third), start(first)]);
+    await expectZnodes(getAddress(third), ["/a"]);
+  });
 
   // Each test takes five elections, so only the nightly run has the rest.
   if (process.env["WHOLE"] !== "1") return;

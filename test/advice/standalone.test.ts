@@ -99,6 +99,31 @@ describe("advice for a standalone server", function () {
     await expectRecovered({ ...shared, dataLogDir }, paths);
   });
 
+  it("rejects the data volume in place of the log volume, and serves all writes after the fix", async () => {
+    renameSync(dirs.dataLogDir, join(root, "volume"));
+    symlinkSync(dirs.dataDir, dirs.dataLogDir);
+    const source = `${dirs.dataDir} --logs ${dirs.dataLogDir}`;
+    for (const text of [
+      await getStartError(dirs),
+      await runDoctor(dirs),
+      await runCommand(`zabra export ${source}`).catch(String),
+      await runCommand(`zabra backup ${root}/backups --from ${source}`).catch(String),
+    ])
+      expect(text).to.match(/or this server never wrote a log.* mount that volume at dataLogDir/);
+    rmSync(dirs.dataLogDir);
+    renameSync(join(root, "volume"), dirs.dataLogDir);
+    await expectRecovered(dirs, paths);
+  });
+
+  it("starts with one path after it never wrote a log to a directory with two paths", async () => {
+    const shared = getDirs("unused");
+    mkdirSync(shared.dataDir, { recursive: true });
+    symlinkSync(shared.dataDir, shared.dataLogDir);
+    expect(await serve(shared, () => Promise.resolve())).to.include("has a snapshot but no log");
+    expect(await getStartError(shared)).to.include("set dataLogDir to the same path as dataDir");
+    await expectRecovered({ ...shared, dataLogDir: shared.dataDir }, []);
+  });
+
   it("keeps the data that is copied from anonymous volumes to named volumes", async () => {
     const mounts = Object.values(dirs).map(
       (dir, i) => `30 20 8:1 /volumes/${String(i).repeat(64)}/_data ${dir} rw - ext4 /dev/sda1 rw`,

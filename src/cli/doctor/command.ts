@@ -10,6 +10,7 @@ import { diagnoseData } from "./dataChecks.ts";
 import { getLocationFromPath } from "./dataLocation.ts";
 import { formatFindingsForPod } from "./podHints.ts";
 import { diagnoseServers } from "./remoteServerChecks.ts";
+import { hasRemedyType } from "./remedy.ts";
 import { runRepair, type LocatedDiagnosis } from "./repairCommand.ts";
 import {
   formatDiagnosis,
@@ -32,7 +33,8 @@ export async function runDoctor({ values, positionals, tokens }: ArgumentsOf<"do
       diagnose(target, values.logs, connectionArgs),
     );
     const podFindings = result.location === null ? null : formatFindingsForPod(result, process.env);
-    return { ...result, findings: podFindings ?? result.findings.map(formatFindingForHost) };
+    const canResync = result.findings.some(({ next }) => hasRemedyType(next, "resync"));
+    return { ...result, canResync, findings: podFindings ?? result.findings.map(formatFindingForHost) };
   };
   const printDiagnosis = (diagnosis: Diagnosis<string>): void => {
     process.stdout.write(values.json ? formatDiagnosisJson(diagnosis) : formatDiagnosis(diagnosis));

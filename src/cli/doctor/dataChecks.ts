@@ -12,6 +12,7 @@ import { findDirectoryOwner, findPathOwner, formatOwner } from "../../server/dis
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { checkOversizedZnodes } from "../../server/runtime/limits/oversizedZnodes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
+import { resyncCondition } from "../../util/recoveryAdvice.ts";
 import { ZabraError, type ZabraErrorCode } from "../../util/zabraError.ts";
 import { assertLogsPresent } from "../scaling/bootstrapEnsemble.ts";
 import type { DataLocation } from "./dataLocation.ts";
@@ -203,7 +204,7 @@ function createDigestFinding(
       ? "restore a backup; zabra restore previews the changes before applying them"
       : isRunning
         ? { type: "compareDigests", location }
-        : `if the other members have a leader, ${formatResyncSteps(location)}`,
+        : `if ${resyncCondition}, ${formatResyncSteps(location)}`,
   };
 }
 

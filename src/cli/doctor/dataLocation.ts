@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
-import { isSameStorageDir } from "../../node/sameDirectory.ts";
+import { compareStorageDirs } from "../../node/sameDirectory.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { loadConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
@@ -157,9 +157,8 @@ export function getLocationFromConfig(config: ServerConfig, args: string): DataL
 export function getLocationFromPath(path: string, logsPath: string | undefined): DataLocation {
   const dataDir = resolve(toDataDir(path));
   const logDir = logsPath === undefined ? dataDir : resolve(toDataDir(logsPath));
-  const dataLogDir = isSameStorageDir(join(dataDir, "version-2"), join(logDir, "version-2"))
-    ? dataDir
-    : logDir;
+  const dataLogDir =
+    compareStorageDirs(join(dataDir, "version-2"), join(logDir, "version-2")) === "shared" ? dataDir : logDir;
   const { limits, disk } = loadConfig({ overrides: { memory: true } }).config;
   const logsOption = logsPath === undefined ? "" : ` --logs ${quoteShellArg(logsPath)}`;
   return {

@@ -4,7 +4,12 @@ import type { TlsOptions } from "../../client/node/tls.ts";
 import { FULL_VERSION, ZOOKEEPER_VERSION } from "../../core/metrics/apacheVersion.ts";
 import { parseSrvrResponse } from "../../util/srvrResponse.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
-import { parseHealthResponse, type HealthCondition } from "../health/healthcheckCommand.ts";
+import {
+  getLeaderlessState,
+  parseHealthResponse,
+  type HealthCondition,
+  type LeaderlessState,
+} from "../health/healthcheckCommand.ts";
 import type { MemberRow } from "./reportFormat.ts";
 
 const responseLimits = { timeoutMs: 5000, timeoutMessage: "timed out", maxBytes: 64 * 1024 };
@@ -13,6 +18,8 @@ export interface MemberStatus {
   readonly row: MemberRow;
   /** The conditions of /readyz, or null if the server does not report them on its client port. */
   readonly conditions: readonly HealthCondition[] | null;
+  /** Set if the server reports that it has no leader. */
+  readonly leaderless?: LeaderlessState | undefined;
 }
 
 /**
@@ -45,6 +52,7 @@ export async function queryMemberStatus(
     return {
       row: { address, id: serverId || null, role, product: "Zabra", version: zabraVersion },
       conditions,
+      leaderless: getLeaderlessState(health),
     };
   }
   const role = mode ?? "not serving";

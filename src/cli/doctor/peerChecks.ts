@@ -2,30 +2,67 @@ import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { checkHealth } from "../health/healthcheckCommand.ts";
 import type { DataLocation } from "./dataLocation.ts";
-import { queryMemberStatus } from "./memberStatus.ts";
+import { queryMemberStatus, type MemberStatus } from "./memberStatus.ts";
+import type { ConditionCodes } from "./healthChecks.ts";
 import { hasRemedyType } from "./remedy.ts";
 import type { Finding, MemberRow } from "./reportFormat.ts";
 
 /*
- * Compares a member with its peers. While a peer has a leader, the ensemble has all acknowledged writes, so
- * the doctor must advise neither the `initialize` file nor a repair, which both accept a loss.
+ * Compares a member with its peers. While the peers serve without this member, they have all acknowledged
+ * writes, so the doctor must advise neither the `initialize` file nor a repair, which both accept a loss.
  */
 
 const wildcardHosts = ["0.0.0.0", "::", "0:0:0:0:0:0:0:0"];
 
-export function hasLeader({ role }: MemberRow): boolean {
-  return role === "leader" || role === "follower" || role === "observer";
+const notServingCodes: ConditionCodes = [
+  "starting",
+  "loading",
+  "damaged",
+  "no_leader",
+  "synchronising",
+  "no_quorum",
+  "leader_silent",
+  "stopping",
+  "ended",
+];
+
+/**
+ * Returns whether a member is in sync with a leader and reports no corruption. The role in `hlth` is not
+ * enough, because a member has it as soon as it tries to lead or follow. `srvr` has a role only after that.
+ */
+function isServing({ row: { role }, conditions }: MemberStatus): boolean {
+  return (
+    (role === "leader" || role === "follower" || role === "observer") &&
+    !(conditions ?? []).some(({ code }) => notServingCodes.includes(code))
+  );
+}
+
+/** Returns a serving member with an ID other than `id`, preferably the leader. */
+export function findServingPeer(id: number | null, statuses: readonly MemberStatus[]): MemberRow | undefined {
+  const rows = statuses
+    .filter(isServing)
+    .map(({ row }) => row)
+    .filter((row) => id === null || row.id !== id);
+  return rows.find(({ role }) => role === "leader") ?? rows.at(0);
 }
 
 /**
- * Returns a server that has a leader and the ID of `row`, which has no leader. The same ID alone proves
- * nothing, because one server can have several addresses.
+ * Returns a serving member with the ID of a server that has no leader. One server can have several addresses
+ * and change its state between two queries, so both must keep their states in alternating queries.
  */
-export function findDuplicate(
-  { id }: Pick<MemberRow, "id">,
-  rows: readonly MemberRow[],
-): MemberRow | undefined {
-  return rows.find((row) => id !== null && row.id === id && hasLeader(row));
+export async function findDuplicate(
+  id: number | null,
+  statuses: readonly MemberStatus[],
+  query: (address: string) => Promise<MemberStatus>,
+  isStillLeaderless: () => Promise<boolean>,
+): Promise<MemberRow | undefined> {
+  const isCandidate = (status: MemberStatus): boolean =>
+    id !== null && status.row.id === id && isServing(status);
+  const row = statuses.find(isCandidate)?.row;
+  if (row === undefined) return undefined;
+  for (let round = 0; round < 2; round++)
+    if (!(await isStillLeaderless()) || !isCandidate(await query(row.address))) return undefined;
+  return row;
 }
 
 export function createDuplicateIdFinding(server: string, { id, address }: MemberRow): Finding {
@@ -59,6 +96,10 @@ export function createJoinFinding(server: string, { address, role }: MemberRow):
   };
 }
 
+function queryPeer(address: string): Promise<MemberStatus> {
+  return queryMemberStatus(address, false, true);
+}
+
 /**
  * Queries the members on their plaintext client ports. If a server.N line has no client port, assumes that
  * the member uses the same port as this server, unless both are on one host.
@@ -69,44 +110,58 @@ export function createJoinFinding(server: string, { address, role }: MemberRow):
 async function queryPeers(
   { ensemble, network }: ServerConfig,
   includesOwnLine: boolean,
-): Promise<MemberRow[]> {
+): Promise<(MemberStatus & { readonly sid: bigint })[]> {
   if (ensemble === null) return [];
   const { servers } = ensemble.config;
   const ownHost = servers.get(ensemble.sid)?.addresses[0].host;
-  const addresses = [...servers.values()].flatMap(({ sid, addresses: [{ host }], clientAddress }) => {
+  const peers = [...servers.values()].flatMap(({ sid, addresses: [{ host }], clientAddress }) => {
     const isOwnLine = sid === ensemble.sid;
     const port = (clientAddress ?? (isOwnLine || host !== ownHost ? network.clientAddress : null))?.port ?? 0;
     const clientHost =
       clientAddress === null || wildcardHosts.includes(clientAddress.host) ? host : clientAddress.host;
     if (port === 0 || wildcardHosts.includes(clientHost) || (isOwnLine && !includesOwnLine)) return [];
-    return [formatHostPort(clientHost, port)];
+    return [{ sid, address: formatHostPort(clientHost, port) }];
   });
-  const statuses = await Promise.all(addresses.map((address) => queryMemberStatus(address, false, true)));
-  return statuses.map(({ row }) => row);
+  return Promise.all(peers.map(async ({ sid, address }) => ({ ...(await queryPeer(address)), sid })));
 }
 
-/** Explains why a running member has no leader if a peer has one. Otherwise, resolves with null. */
+/** Explains why a running member has no leader if a peer is serving. Otherwise, resolves with null. */
 export async function explainLeaderlessMember(config: ServerConfig): Promise<Finding | null> {
-  const rows = await queryPeers(config, true);
-  const duplicate = findDuplicate({ id: Number(config.ensemble?.sid) }, rows);
-  // This server may have joined the leader in the meantime, and then be the one that responded.
-  if (duplicate !== undefined && (await checkHealth(config)).leaderless !== undefined)
-    return createDuplicateIdFinding("this server", duplicate);
-  const peer = rows.find(({ role }) => role === "leader") ?? rows.find(hasLeader);
+  const id = Number(config.ensemble?.sid);
+  const statuses = await queryPeers(config, true);
+  const isLeaderless = async (): Promise<boolean> => (await checkHealth(config)).leaderless !== undefined;
+  const duplicate = await findDuplicate(id, statuses, queryPeer, isLeaderless);
+  if (duplicate !== undefined) return createDuplicateIdFinding("this server", duplicate);
+  const peer = findServingPeer(id, statuses);
   return peer === undefined ? null : createJoinFinding("this server", peer);
 }
 
-/** Replaces each remedy that gives up writes with a sync from the leader, if a peer reports a leader. */
+/** Returns whether the other serving voters form a quorum, which has a leader or can elect one. */
+async function hasQuorumWithoutSelf(config: ServerConfig): Promise<boolean> {
+  if (config.ensemble === null) return false;
+  const members = config.ensemble.config;
+  const voters = (await queryPeers(config, false)).filter(
+    (peer) =>
+      isServing(peer) &&
+      peer.row.role !== "observer" &&
+      members.votingMembers.has(peer.sid) &&
+      // An assumed client port can lead to another member, or to this server.
+      (peer.row.id === null || peer.row.id === Number(peer.sid)),
+  );
+  const sidByAddress = new Map(voters.map(({ row, sid }) => [row.address, sid]));
+  return members.containsQuorum(new Set(sidByAddress.values()));
+}
+
+/** Replaces each remedy that gives up writes with a sync from the leader, if no quorum needs this server. */
 export async function preferResync(findings: readonly Finding[], config: ServerConfig): Promise<Finding[]> {
   const locations = findings.map(({ next }) => getRepairLocation(next));
-  const peer = locations.some((location) => location !== null)
-    ? (await queryPeers(config, false)).find(hasLeader)
-    : undefined;
+  const canResync = locations.some((location) => location !== null) && (await hasQuorumWithoutSelf(config));
   return findings.map((finding, i) => {
     const location = locations[i];
-    if (peer === undefined || location === null) return finding;
-    const canSelfRepair = hasRemedyType(finding.next, "selfRepair", "backUpAndSelfRepair");
-    return { ...finding, next: { type: "resync", location, address: peer.address, canSelfRepair } };
+    if (!canResync || location === null) return finding;
+    const isRunning = hasRemedyType(finding.next, "backUpAndSelfRepair");
+    const canSelfRepair = isRunning || hasRemedyType(finding.next, "selfRepair");
+    return { ...finding, next: { type: "resync", location, isRunning, canSelfRepair } };
   });
 }
 

@@ -1,7 +1,7 @@
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import type { Environment } from "../../server/config/settingsStore.ts";
 import { adaptWarningToPod, findCurrentPod, type PodCommands } from "../scaling/kubernetes/kubectlHints.ts";
-import { formatRemedy, hasRemedyType, type RemedyWording } from "./remedy.ts";
+import { formatRemedy, formatResyncIntro, hasRemedyType, type RemedyWording } from "./remedy.ts";
 import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
 
 /** The Kubernetes pod in which `zabra doctor` runs. */
@@ -58,7 +58,7 @@ function formatPodRemedy({ kind, weight, next }: Finding, pod: Pod): string | nu
       case "mountLogs":
         return `remount the transaction log volume. ${commands.getResyncHint(sid)}`;
       case "resync":
-        return `${next.address} reports a leader. ${commands.getResyncHint(sid)}`;
+        return `${formatResyncIntro(next, wording)}the other voters do not need this server. ${commands.getResyncHint(sid)}`;
       case "startPeers":
         return `start the unreachable servers: ${next.peerList}. To check a server, ${commands.inspect(next.firstSid)}`;
       case "renewCertificate":

@@ -13,6 +13,7 @@ import type { EnsembleConfig, ServerConfig } from "../../server/config/serverCon
 import { createTransport, type PeerTransport } from "../../server/peers/transport.ts";
 import { destroySocket } from "../../server/peers/unidentifiedConnections.ts";
 import { findCertificateProblem, type CertificateProblem } from "../../server/tls/handshakeErrors.ts";
+import { overrideLimitHint, repairFirstHint } from "../../util/recoveryAdvice.ts";
 import { checkHealth, type LeaderlessState } from "../health/healthcheckCommand.ts";
 import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { checkCertificate } from "./certificateChecks.ts";
@@ -286,9 +287,9 @@ function getNoLeaderHint({ possibleDataLoss, isCorrupt }: LeaderlessState): stri
   if (possibleDataLoss)
     return (
       "too few members have their data. Run zabra doctor on each member, and mount any missing volume. " +
-      "If the data is gone and no member has a leader, start every member that has data, and accept the " +
+      `If the data is gone, ${repairFirstHint}. Only if there is still no leader, accept the ` +
       "loss: create a file named initialize in the dataDir of one member that has lost data, and restart " +
-      "that member. Repeat that with another member only if there is still no leader"
+      `that member. ${overrideLimitHint}`
     );
   // Without the AdminServer, or on a member that is not itself waiting, the reason is unknown.
   return (

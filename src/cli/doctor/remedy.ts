@@ -1,4 +1,5 @@
 import { quoteShellArg } from "../../node/shellQuote.ts";
+import { resyncCondition } from "../../util/recoveryAdvice.ts";
 import type { NoticeCode } from "../../util/zabraError.ts";
 import type { DataLocation } from "./dataLocation.ts";
 
@@ -12,13 +13,13 @@ export type Remedy =
   | { readonly type: "shell" | "chmod"; readonly command: string; readonly intro?: string }
   /** Steps for which `hint` applies only on a host. */
   | { readonly type: "editMembers" | "mountData" | "mountLogs" | "runAsOwner"; readonly hint: string }
-  /** Steps for a member without a leader, while another member reports a leader. */
+  /** Steps for a member without a leader, while another member is serving. */
   | { readonly type: "joinLeader"; readonly hint: string }
-  /** Replaces a repair while the member at `address` reports a leader. */
+  /** Replaces a repair while `resyncCondition` holds. */
   | {
       readonly type: "resync";
       readonly location: DataLocation;
-      readonly address: string;
+      readonly isRunning: boolean;
       readonly canSelfRepair: boolean;
     }
   /** The hint of a startup error or certificate warning. `args` select the configuration to check. */
@@ -87,7 +88,7 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
       return (remedy.intro ?? "") + wording.formatShell(remedy.command);
     case "resync":
       return (
-        `${remedy.address} reports a leader, so ` +
+        `${formatResyncIntro(remedy, wording)}${resyncCondition}, so ` +
         (remedy.canSelfRepair ? "restart this server, which then repairs itself. If it does not, " : "") +
         formatResyncSteps(remedy.location)
       );
@@ -118,7 +119,7 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
         "compare the digests of all members; to print this server's digest, run: " +
         wording.formatDigestQuery(remedy.location) +
         (wording.canMoveFiles
-          ? `. If only this server differs, and the others have a leader, ${formatResyncSteps(remedy.location)}`
+          ? `. If only this server differs, and ${resyncCondition}, ${formatResyncSteps(remedy.location)}`
           : "")
       );
     case "backUp":
@@ -168,10 +169,20 @@ export function formatResyncSteps({ dirs }: DataLocation): string {
   return `stop this server, move the files in ${paths} to a backup directory, and start it, so that it syncs from the leader`;
 }
 
+/** Returns the backup step that precedes the resync of a running server. */
+export function formatResyncIntro(
+  { isRunning, location }: Extract<Remedy, { type: "resync" }>,
+  wording: RemedyWording,
+): string {
+  return isRunning
+    ? `if the server is serving clients, it ${formatBackupHint(location, wording)}. At present, `
+    : "";
+}
+
 /** Puts the resync before a step that gives up writes, because the peers may not have been queried. */
 function formatResyncPrefix(location: DataLocation, { canMoveFiles }: RemedyWording): string {
   return location.isMember && canMoveFiles
-    ? `if the other members have a leader, ${formatResyncSteps(location)}. Otherwise, `
+    ? `if ${resyncCondition}, ${formatResyncSteps(location)}. Otherwise, `
     : "";
 }
 

@@ -17,8 +17,8 @@ import type { ConnectionArgs } from "../connection/options.ts";
 import { setProgress } from "../terminal/progress.ts";
 import { checkHealthConditions } from "./healthChecks.ts";
 import { queryMemberStatus, type MemberStatus } from "./memberStatus.ts";
-import { createDuplicateIdFinding, createJoinFinding, findDuplicate, hasLeader } from "./peerChecks.ts";
-import { configPath, parseMembers } from "./quorumChecks.ts";
+import { createDuplicateIdFinding, createJoinFinding, findDuplicate, findServingPeer } from "./peerChecks.ts";
+import { configPath, createNoLeaderFinding, parseMembers } from "./quorumChecks.ts";
 import type { Diagnosis, Finding, MemberRow } from "./reportFormat.ts";
 
 /** The result of querying one server. */
@@ -64,8 +64,18 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
     results.map(({ server, mayReportHealth }) => queryMemberStatus(server, tls, mayReportHealth)),
   );
   const rows = statuses.map(({ row }) => row);
+  const query = (address: string): Promise<MemberStatus> => queryMemberStatus(address, tls, true);
+  const duplicates = await Promise.all(
+    statuses.map(async ({ row: { id, address }, leaderless }) =>
+      leaderless === undefined
+        ? undefined
+        : findDuplicate(id, statuses, query, async () => (await query(address)).leaderless !== undefined),
+    ),
+  );
   const findings = [
-    ...results.flatMap((result, i) => checkServer(result, statuses[i], rows, tls !== false)),
+    ...results.flatMap((result, i) =>
+      checkServer(result, statuses[i], statuses, duplicates[i], tls !== false),
+    ),
     ...checkMembershipAgreement(
       successfulResults.filter(({ needsCredentials }) => needsCredentials !== true),
     ),
@@ -87,24 +97,23 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
 function checkServer(
   { server, error, wasClosed }: QueryResult,
   status: MemberStatus,
-  rows: readonly MemberRow[],
+  statuses: readonly MemberStatus[],
+  duplicate: MemberRow | undefined,
   usesTls: boolean,
 ): Finding[] {
   const conditions = status.conditions ?? [];
   const findings = checkHealthConditions(conditions);
-  if (conditions.some(({ code }) => code === "no_leader")) {
+  const { leaderless } = status;
+  if (leaderless !== undefined) {
     const weight = error === null ? "todo" : "refused";
-    const duplicate = findDuplicate(status.row, rows);
     if (duplicate !== undefined) return [{ ...createDuplicateIdFinding(server, duplicate), weight }];
-    const peer = rows.find(({ role }) => role === "leader") ?? rows.find(hasLeader);
+    const nameServer = (finding: Finding): Finding => ({ ...finding, cause: `${server}: ${finding.cause}` });
+    const otherFindings = checkHealthConditions(conditions, ["no_leader", "read_only"]).map(nameServer);
+    const peer = findServingPeer(status.row.id, statuses);
     // The server's own reasons assume that there is no leader, and can advise accepting a loss.
-    if (peer !== undefined) {
-      const otherFindings = checkHealthConditions(conditions, ["no_leader", "read_only"]);
-      return [
-        { ...createJoinFinding(server, peer), weight },
-        ...otherFindings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` })),
-      ];
-    }
+    if (peer !== undefined) return [{ ...createJoinFinding(server, peer), weight }, ...otherFindings];
+    if (leaderless.possibleDataLoss)
+      return [{ ...nameServer(createNoLeaderFinding(leaderless, [])), weight }, ...otherFindings];
   }
   const codes = conditions.map(({ code }) => code);
   const serverFindings = findings.map((finding) => ({ ...finding, cause: `${server}: ${finding.cause}` }));

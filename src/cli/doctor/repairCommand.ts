@@ -10,7 +10,11 @@ import { applyRepair } from "./repair.ts";
 import { describeStep, formatDiagnosis, type Diagnosis } from "./reportFormat.ts";
 
 /** A diagnosis and the data directories that a repair would modify. `location` is null for remote servers. */
-export type LocatedDiagnosis = Diagnosis<string> & { readonly location: DataLocation | null };
+export type LocatedDiagnosis = Diagnosis<string> & {
+  readonly location: DataLocation | null;
+  /** Whether the other voters can replace this server's data without a loss. */
+  readonly canResync?: boolean;
+};
 
 /**
  * Prints the repair plan, prompts for confirmation, and applies it. Resolves with false if nothing was
@@ -32,6 +36,15 @@ export async function runRepair(diagnosis: LocatedDiagnosis, skipPrompt: boolean
         : "run the commands above from outside the pod",
       { code: "FAILED" },
     );
+  if (diagnosis.canResync === true) {
+    process.stderr.write(
+      "\nA resync from the leader, as described above, loses nothing, but a repair can.\n",
+    );
+    if (!skipPrompt) {
+      process.stderr.write("no changes were made: follow the next step above (--yes repairs regardless)\n");
+      return false;
+    }
+  }
   process.stderr.write("\nRepair plan:\n");
   for (const step of repair.steps) process.stderr.write(`  ${describeStep(step)}\n`);
   process.stderr.write("Each file is backed up first. See above for the data that will be lost.\n");

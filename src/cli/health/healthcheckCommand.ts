@@ -279,7 +279,7 @@ function evaluateHealth(url: string, response: HealthResponse, config: ServerCon
   };
 }
 
-function getLeaderlessState({
+export function getLeaderlessState({
   codes,
   reasons,
   possibleDataLoss,

@@ -1,5 +1,6 @@
 import type { LookingConnectivity } from "../../core/metrics/healthChecks.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
+import { repairFirstHint } from "../../util/recoveryAdvice.ts";
 import type { ZabraError } from "../../util/zabraError.ts";
 import { getManagedMembers } from "./addressComparison.ts";
 import { errorToProblem, formatServerIds, getSidsUpTo, type ScalingProblem } from "./problemReporter.ts";
@@ -45,7 +46,7 @@ export function explainNoLeader(
   if (typeof connectivity.waitReason !== "string") return explainUnknownSize(view, connectivity, policy);
   return {
     reason: connectivity.waitReason,
-    hint: `to accept that risk, ${instructions.initialize([sid], dataDir)}`,
+    hint: `${repairFirstHint}. If there is still no leader and you accept that risk, ${instructions.initialize([sid], dataDir)}`,
     loss: "unknown, because this server may be missing acknowledged writes",
   };
 }
@@ -130,7 +131,8 @@ function explainLostData(
   return {
     reason,
     hint:
-      "restore the volumes of those members. Alternatively, allow only " +
+      "restore the volumes of those members. Alternatively, " +
+      `${repairFirstHint}. If there is still no leader, allow only ` +
       `${formatServerIds(requiredSids)} to vote without data; the ensemble then continues with the ` +
       `data on ${formatServerIds(intactSids)}, which may be missing the latest writes. To do so, ` +
       `${source.instructions.initialize(requiredSids, dataDir)}`,

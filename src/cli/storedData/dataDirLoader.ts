@@ -1,10 +1,11 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
+import { formatSharedDirHint } from "../../core/storage/errors.ts";
 import { finalSnapshotPrefix, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import type { DirectoryEntry, FileHandle, FileSystem } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
-import { isSameStorageDir } from "../../node/sameDirectory.ts";
+import { compareStorageDirs } from "../../node/sameDirectory.ts";
 import { recover } from "../../core/storage/startupRecovery.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import { createFileError } from "../../node/textFile.ts";
@@ -80,7 +81,14 @@ export async function findStorageDirs(
   logsOption: string | undefined,
 ): Promise<StorageDirs> {
   const logs = logsOption === undefined ? snapshots : ((await findDataDir(logsOption)) ?? logsOption);
-  return { snapshots, logs: isSameStorageDir(snapshots, logs) ? snapshots : logs };
+  const relation = compareStorageDirs(snapshots, logs);
+  if (relation === "ambiguous")
+    throw new ZabraError(
+      `${snapshots} and ${logs} are the same directory, which has snapshots but no log`,
+      formatSharedDirHint("pass the path of the data directory to --logs"),
+      { code: "FAILED" },
+    );
+  return { snapshots, logs: relation === "shared" ? snapshots : logs };
 }
 
 /**

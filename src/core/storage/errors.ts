@@ -52,3 +52,12 @@ export function isCorruptionError(error: unknown): error is ZabraError {
 export function formatRestoreHint(file: string): string {
   return `Restore ${file} only if you have an exact copy; otherwise, run zabra doctor <zoo.cfg>`;
 }
+
+/** Advice for a log directory that shows the snapshots of the data directory, and no log. */
+export function formatSharedDirHint(stepWithoutLog: string): string {
+  return (
+    "either the log volume is the wrong one, or this server never wrote a log. Leave the files where they " +
+    "are. If the server has ever had a separate log volume, mount that volume at dataLogDir. Only if it " +
+    `never wrote a log, ${stepWithoutLog}`
+  );
+}

@@ -1,5 +1,6 @@
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { formatSharedDirHint } from "./errors.ts";
 import {
   finalSnapshotPrefix,
   parseLogName,
@@ -200,9 +201,14 @@ function checkNoMisplacedFiles(
   }
   const misplacedSnapshot = logEntries.find(({ name }) => name.startsWith("snapshot."));
   if (misplacedSnapshot !== undefined) {
+    // If both paths lead to one directory, a move would take away the only snapshots.
+    const names = new Set(snapshotEntries.map(({ name }) => name));
+    const mayBeSameDir = logEntries.length === names.size && logEntries.every(({ name }) => names.has(name));
     throw new ZabraError(
       `Log directory has snapshot files: ${misplacedSnapshot.name} in ${dirs.logs}`,
-      formatMisplacedHint("snapshot", dirs.logs, dirs.snapshots, snapshotEntries),
+      mayBeSameDir
+        ? formatSharedDirHint("set dataLogDir to the same path as dataDir")
+        : formatMisplacedHint("snapshot", dirs.logs, dirs.snapshots, snapshotEntries),
       { code: "MIXED_FOLDERS", file: `${dirs.logs}/${misplacedSnapshot.name}` },
     );
   }

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
-import { isSameStorageDir } from "../../node/sameDirectory.ts";
+import { compareStorageDirs } from "../../node/sameDirectory.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ExplicitConfig } from "./defaultsAndOverrides.ts";
 import type { ConfigEntry, Settings } from "./settingsStore.ts";
@@ -128,15 +128,17 @@ export function resolveLogDir(settings: Settings, dataDir: string): string {
 }
 
 /**
- * Returns `dataDir` if `logDir` is another path of the same directory, and otherwise `logDir`.
+ * Returns `dataDir` if `logDir` is another path of the same directory, and otherwise `logDir`. Recovery
+ * rejects an ambiguous directory, because a health check must still load a running server's configuration.
  * DIFFERS: ZooKeeper compares only the paths, so its second start rejects the logs of the first.
  */
 function resolveSharedDir(settings: Settings, dataDir: string, logDir: string): string {
   if (resolve(dataDir) === resolve(logDir)) return logDir;
-  if (!isSameStorageDir(join(dataDir, "version-2"), join(logDir, "version-2"))) return logDir;
+  if (compareStorageDirs(join(dataDir, "version-2"), join(logDir, "version-2")) !== "shared") return logDir;
   settings.notices.warn(
-    `${dataDir} and ${logDir} are the same directory, which Zabra supports, but ZooKeeper does not`,
-    `before a rollback, set dataLogDir=${escapePath(dataDir)}`,
+    `${dataDir} and ${logDir} are the same directory, which ZooKeeper does not support. Zabra ` +
+      "also does not start while that directory has a snapshot but no log, as before the first write",
+    `to prevent that, and before a rollback, set dataLogDir=${escapePath(dataDir)}`,
   );
   return dataDir;
 }

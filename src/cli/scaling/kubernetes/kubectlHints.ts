@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { quoteShellArg } from "../../../node/shellQuote.ts";
 import type { Environment } from "../../../server/config/settingsStore.ts";
+import { resyncCondition } from "../../../util/recoveryAdvice.ts";
 import { ZabraError, type NoticeCode, type ZabraErrorCode } from "../../../util/zabraError.ts";
 import type { OperatorInstructions } from "../replicasFile.ts";
 
@@ -47,7 +48,7 @@ export class PodCommands implements OperatorInstructions {
   /** Returns a hint for resyncing a server's data from the leader. */
   getResyncHint(sid: bigint): string {
     return (
-      "If the other servers have a leader, you can resync this server from the leader by running " +
+      `If ${resyncCondition}, you can resync this server from the leader by running ` +
       `\`${this.#formatDeleteVolumesCommand([sid])}\``
     );
   }

@@ -31,8 +31,8 @@ class ElectionFacts {
    * current connection.
    */
   behindSinceMs: number | null = null;
-  /** [voters] The leader in the voter's latest notification, or null if it was LOOKING. Only for messages. */
-  reportedLeader: bigint | null = null;
+  /** [voters] The voter's latest notification. `leader` is null if it was LOOKING. Only for messages. */
+  report: { readonly leader: bigint | null; readonly epoch: bigint } | null = null;
   /** [deferredCandidacy] True once the voter has been LOOKING with a tree. */
   isLooking = false;
   /** [deferredCandidacy] True once the voter has reported a digest mismatch or no data. */
@@ -176,7 +176,10 @@ export class VoterTable {
     if (!isMember) return;
     record.connection.hasSentPreVote ||= isPreVote(notification);
     const hasLeader = notification.state !== PeerState.LOOKING && !isPreVote(notification);
-    record.election.reportedLeader = hasLeader ? notification.leader : null;
+    record.election.report = {
+      leader: hasLeader ? notification.leader : null,
+      epoch: notification.peerEpoch,
+    };
     record.process.lastContactMs = nowMs;
     record.process.hasTree = hasTree(notification);
   }

@@ -1,5 +1,6 @@
 import { PeerState, type Notification } from "../../../../protocol/records/election.ts";
 import { assert } from "../../../util/assert.ts";
+import { overrideLimitHint, repairFirstHint } from "../../../util/recoveryAdvice.ts";
 import { ZabraError } from "../../../util/zabraError.ts";
 import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
@@ -62,8 +63,9 @@ const suspectCandidacyMessage =
 
 /** Two empty servers with the override can form a quorum, whose leader then erases the remaining data. */
 const overrideHint =
-  "create a file named initialize in this server's dataDir and restart the server. Do that only while no " +
-  "member has a leader, and on one server at a time";
+  `${repairFirstHint}. Only if there is still no leader, ` +
+  "create a file named initialize in this server's dataDir and restart the server. Do that on one server " +
+  `at a time. ${overrideLimitHint}`;
 
 /** Delay before a server logs why it is withholding its vote or candidacy. Most elections finish sooner. */
 const waitWarningDelayMs = 1000;
@@ -200,12 +202,24 @@ export class LookingState {
     );
   }
 
-  /** The leader that a connected voter follows or is, according to its latest vote in this election. */
+  /**
+   * The leader that a connected voter follows or is, according to its latest vote in this election. A voter
+   * also names a server that it only tries to follow, so the report counts only if that server can be leading.
+   */
   get reportedLeader(): bigint | null {
-    const { voters } = this.#deps;
+    const { voters, options, history } = this.#deps;
     for (const sid of voters.sids) {
       const { election, connection } = voters.get(sid);
-      if (election.reportedLeader !== null && !connection.isLost) return election.reportedLeader;
+      const leader = election.report?.leader ?? null;
+      if (election.report === null || leader === null || connection.isLost) continue;
+      if (leader === options.sid) {
+        // A vote for this server has this server's epoch. A later epoch belongs to a leader with the same ID.
+        if (election.report.epoch > BigInt(history.data.epochs.current)) return leader;
+        continue;
+      }
+      const named = voters.get(leader);
+      const { report } = named.election;
+      if (report === null || (report.leader === leader && !named.connection.isLost)) return leader;
     }
     return null;
   }
