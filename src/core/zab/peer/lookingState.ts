@@ -204,7 +204,7 @@ export class LookingState {
 
   /**
    * The leader that a connected voter follows or is, according to its latest vote in this election. A voter
-   * also names a server that it only tries to follow, so the report counts only if that server can be leading.
+   * also names a server that it only tries to follow, so the report counts only if that server can lead.
    */
   get reportedLeader(): bigint | null {
     const { voters, options, history } = this.#deps;
