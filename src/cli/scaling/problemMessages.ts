@@ -111,8 +111,8 @@ function explainLostData(
     return {
       reason,
       hint:
-        "restore the volumes of those members, or start a new ensemble and restore a backup. To start " +
-        "a new ensemble, " +
+        "restore the volumes of those members. If a member is only corrupt, repair it with zabra doctor. " +
+        "Only if no member has data, start a new ensemble and restore a backup. To start a new ensemble, " +
         `${source.instructions.deleteData(getSidsUpTo(Math.max(view.replicas ?? 0, Number(getHighestSid(voterSids)))))}`,
       loss: "all data that has not been backed up is lost unless you restore the volumes",
     };
