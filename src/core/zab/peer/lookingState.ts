@@ -210,11 +210,11 @@ export class LookingState {
     const { voters, options, history } = this.#deps;
     for (const sid of voters.sids) {
       const { election, connection } = voters.get(sid);
-      const leader = election.report?.leader ?? null;
-      if (election.report === null || leader === null || connection.isLost) continue;
+      if (election.report === null || election.report.leader === null || connection.isLost) continue;
+      const { leader, epoch } = election.report;
       if (leader === options.sid) {
         // A vote for this server has this server's epoch. A later epoch belongs to a leader with the same ID.
-        if (election.report.epoch > BigInt(history.data.epochs.current)) return leader;
+        if (epoch > BigInt(history.data.epochs.current)) return leader;
         continue;
       }
       const named = voters.get(leader);

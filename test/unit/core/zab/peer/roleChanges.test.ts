@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { expect } from "chai";
 import { PeerState } from "../../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
@@ -15,6 +16,7 @@ const preVote = { version: VoteVersion.preVoteReply };
 class TestPeer {
   readonly clock = { monotonicMs: 0, wallMs: 0 };
   readonly events: string[] = [];
+  readonly warnings: string[] = [];
   readonly data: PeerData;
   readonly peer: QuorumPeer;
   readonly server = {
@@ -75,7 +77,7 @@ class TestPeer {
         stopServing: this.record("stop serving"),
       },
       configFiles: { saveCommitted: noop, saveProposed: noop },
-      report: noop,
+      report: (level: string, message: string) => level === "warn" && this.warnings.push(message),
     };
     const defaults = {
       ...defaultEnsembleConfig,
@@ -216,6 +218,88 @@ describe("the connectivity of a peer", () => {
     const { peer, learner, server } = new TestPeer().follow();
     override(learner, { server, isConnected: true });
     expect(peer.getConnectivity()).to.include({ state: "following", isEstablished: true, isDialing: false });
+  });
+});
+
+describe("an empty member that has not joined a leader", () => {
+  const leads = { state: LEADING };
+  const follows = (leader: bigint, peerEpoch = 1n) => ({ state: FOLLOWING, leader, peerEpoch });
+  const lost = null;
+  const start = () =>
+    new TestPeer({ config: createConfig("1,2,3,4,5") }, { epochs: { accepted: 0, current: 0 } });
+
+  for (const [situation, events, leader] of [
+    [
+      "a voter leads",
+      [
+        [2n, {}],
+        [3n, leads],
+      ],
+      3n,
+    ],
+    ["a voter follows a server that has not voted", [[2n, follows(3n)]], 3n],
+    ["a voter follows another server with this ID", [[2n, follows(1n)]], 1n],
+    [
+      "a voter that has never voted is lost, and another leads",
+      [
+        [2n, lost],
+        [3n, leads],
+      ],
+      3n,
+    ],
+    ["a voter tries to follow this server", [[2n, follows(1n, 0n)]], null],
+    [
+      "a voter tries to follow a LOOKING server",
+      [
+        [2n, follows(3n)],
+        [3n, {}],
+      ],
+      null,
+    ],
+    [
+      "two voters try to follow each other",
+      [
+        [2n, follows(3n)],
+        [3n, follows(2n)],
+      ],
+      null,
+    ],
+    [
+      "the only follower is lost",
+      [
+        [2n, follows(3n)],
+        [2n, lost],
+      ],
+      null,
+    ],
+    [
+      "the leader is lost",
+      [
+        [2n, follows(3n)],
+        [3n, leads],
+        [3n, lost],
+      ],
+      null,
+    ],
+    ["a follower has sent only a pre-vote", [[2n, { ...follows(3n), ...preVote }]], null],
+  ] as const)
+    it(`${leader === null ? "offers" : "does not offer"} the override if ${situation}`, () => {
+      const member = start().receive(4n);
+      for (const [sid, fields] of events)
+        if (fields === lost) member.peer.onElectionConnectionLost(sid);
+        else member.receive(sid, fields);
+      const connectivity = member.tick(1500).peer.getConnectivity();
+      assert(connectivity.state === "looking");
+      expect(connectivity.isLeaderReported).to.equal(leader === null ? undefined : true);
+      expect(connectivity.waitReason).to.include(
+        leader === null ? "initialize" : `another member reports that server ${leader} is the leader`,
+      );
+      expect(member.warnings).to.deep.equal(leader === null ? [connectivity.waitReason] : []);
+    });
+
+  it("logs its reason once the reported leader is gone", () => {
+    const member = start().receive(4n).receive(3n, leads).tick(1500);
+    expect(member.receive(3n).tick(100).warnings.join()).to.include("initialize");
   });
 });
 
