@@ -149,8 +149,8 @@ describe("src/node/runtimeInternals.ts", () => {
   it("is the only module that uses undocumented Node APIs", () => {
     const undocumentedPattern =
       /(?:\w[.?!]*\.|["'`])_[a-z]\w*|moduleLoadList|setFlagsFromString|process\.binding|internalBinding|getOwnPropertySymbols|[A-Z]{3}WRAP\b|["']node:_|["']internal\//g;
-    // False positives: a DNS SRV name and a znode name prefix.
-    const falsePositivePattern = /\._tcp\.|_c_/g;
+    // False positives: a DNS SRV name, a znode name prefix and a metric suffix.
+    const falsePositivePattern = /\._tcp\.|_c_|"_total"/g;
     const exemptFiles = ["src/node/runtimeInternals.ts"];
     const usages = ["src", "protocol"]
       .flatMap((topDir) =>
