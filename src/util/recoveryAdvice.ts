@@ -6,7 +6,13 @@ export const resyncCondition =
 
 /** A corrupt member does not vote, so a leader that is elected without it replaces its data. */
 export const repairFirstHint =
-  "first repair each corrupt member with zabra doctor, and start every member that has data";
+  "first start every member that has data. If they elect no leader, repair each corrupt member with " +
+  "zabra doctor";
+
+/** A repaired member votes with the data that it has left. */
+export const startOthersFirstHint =
+  "Start all other members first, and repair only if they elect no leader, because a repaired member can " +
+  "erase the newer writes of a member that is down";
 
 export const overrideLimitHint =
   "Never give that file to a quorum of members while another member has more data, even corrupt data, " +

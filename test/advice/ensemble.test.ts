@@ -220,7 +220,8 @@ describe("advice for an ensemble member", function () {
     };
     const diagnoseRemotely = async (): Promise<string> =>
       formatFindings(await withProgress("", () => diagnoseServers(args)));
-    const advice = /first repair each corrupt member.* initialize .* Never give that file to a quorum/;
+    const advice =
+      /first start every member.* repair each corrupt member.* initialize .* Never give that file to a quorum/;
     expect(message).to.match(advice);
     expect(await diagnoseRemotely())
       .to.match(/^too few members have their data/m)
@@ -238,6 +239,28 @@ describe("advice for an ensemble member", function () {
     await runCommand(`zabra doctor ${first.dir}.cfg --repair --yes`);
     await Promise.all([waitForServing(third), start(first)]);
     await expectZnodes(getAddress(third), ["/a"]);
+  });
+
+  it("recovers the znodes of a corrupt member if the serving members have lost theirs", async () => {
+    await stopAll();
+    corruptLog(first);
+    for (const member of [second, third])
+      for (const dir of [getSnapshotDir(member), getLogDir(member)]) rmSync(dir, { recursive: true });
+    forgetShutdown(first);
+    expect(await runDoctorOnHost(first)).to.include("Start all other members first");
+    await start(second, third);
+    const [repair, restore] = readAdvice(
+      await runDoctorOnHost(first),
+      /they have lost data.* Run: (.* --repair)\. Then.* run: (.*) <a serving member>/,
+    );
+    await runCommand(`${repair} --yes`);
+    await runCommand(`${restore} ${getAddress(second)} --yes`);
+    await start(first);
+    for (let restart = 0; restart < 2; restart++) {
+      await stopAll();
+      await start(...ensemble.members);
+    }
+    await expectZnodes(getAddress(first), ["/a"]);
   });
 
   // Each test takes five elections, so only the nightly run has the rest.

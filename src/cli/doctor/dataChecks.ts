@@ -3,7 +3,7 @@ import { basename } from "node:path";
 import { formatHex, getCounter } from "../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../core/jvm/strings.ts";
 import { isCorruptionError } from "../../core/storage/errors.ts";
-import { parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { finalSnapshotPrefix, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { describeLogEnd } from "../../core/storage/logFormat.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import { wallMs } from "../../node/realTime.ts";
@@ -328,7 +328,16 @@ async function describeDataLoss({ location, error, plan, logs }: StartupFailure)
   const resendNote = location.isMember
     ? "; the leader will resend these transactions if the other members have them"
     : "";
-  return `${describeLostTransactions(lostTransactions, result.lastZxid, corruptSnapshotZxid)}${resendNote}; ${intactDataSummary}`;
+  const finalSnapshot = listDir(location.dirs.snapshots)?.find((name) =>
+    name.startsWith(finalSnapshotPrefix),
+  );
+  const finalSnapshotNote =
+    finalSnapshot === undefined
+      ? ""
+      : `. ${finalSnapshot} may still have the lost transactions, so after a repair, follow the doctor's next ` +
+        "step before you start the server";
+  const lossSummary = describeLostTransactions(lostTransactions, result.lastZxid, corruptSnapshotZxid);
+  return `${lossSummary}${resendNote}; ${intactDataSummary}${finalSnapshotNote}`;
 }
 
 /** Summarizes the recovered data as its znode count and last zxid. */

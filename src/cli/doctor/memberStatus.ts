@@ -20,6 +20,8 @@ export interface MemberStatus {
   readonly conditions: readonly HealthCondition[] | null;
   /** Set if the server reports that it has no leader. */
   readonly leaderless?: LeaderlessState | undefined;
+  /** The last zxid of a serving member. */
+  readonly zxid?: bigint | undefined;
 }
 
 /**
@@ -43,7 +45,8 @@ export async function queryMemberStatus(
       (await sendFourLetterCommand((listener) => openLink(server, listener), command, responseLimits)).bytes,
     );
 
-  const { version, mode, isNotServing } = parseSrvrResponse(await send("srvr"));
+  const { version, mode, isNotServing, zxid: zxidText } = parseSrvrResponse(await send("srvr"));
+  const zxid = zxidText === undefined ? undefined : BigInt(zxidText);
   if (version === undefined && !isNotServing) return { row: unknownRow, conditions: null };
   const mayBeZabra = version === undefined || version === FULL_VERSION;
   const health = mayBeZabra && canTryHlth ? parseHealthResponse(await send("hlth")) : null;
@@ -53,6 +56,7 @@ export async function queryMemberStatus(
       row: { address, id: serverId || null, role, product: "Zabra", version: zabraVersion },
       conditions,
       leaderless: getLeaderlessState(health),
+      zxid,
     };
   }
   const role = mode ?? "not serving";
@@ -64,5 +68,5 @@ export async function queryMemberStatus(
     : !mayBeZabra || envi.includes("java.vendor=")
       ? { product: "ZooKeeper", version: number }
       : { product: `ZooKeeper${number === null ? "" : ` ${ZOOKEEPER_VERSION}`} or Zabra 0.1.0` };
-  return { row: { ...unknownRow, role, ...product }, conditions: null };
+  return { row: { ...unknownRow, role, ...product }, conditions: null, zxid };
 }

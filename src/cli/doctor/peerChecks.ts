@@ -1,3 +1,5 @@
+import { formatHex } from "../../../protocol/zxidAndHex.ts";
+import { quoteShellArg } from "../../node/shellQuote.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { checkHealth } from "../health/healthcheckCommand.ts";
@@ -136,9 +138,9 @@ export async function explainLeaderlessMember(config: ServerConfig): Promise<Fin
   return peer === undefined ? null : createJoinFinding("this server", peer);
 }
 
-/** Returns whether the other serving voters form a quorum, which has a leader or can elect one. */
-async function hasQuorumWithoutSelf(config: ServerConfig): Promise<boolean> {
-  if (config.ensemble === null) return false;
+/** Returns the other serving voters if they form a quorum, which has a leader or can elect one. */
+async function findQuorumWithoutSelf(config: ServerConfig): Promise<readonly MemberStatus[] | null> {
+  if (config.ensemble === null) return null;
   const members = config.ensemble.config;
   const voters = (await queryPeers(config, false)).filter(
     (peer) =>
@@ -149,20 +151,40 @@ async function hasQuorumWithoutSelf(config: ServerConfig): Promise<boolean> {
       (peer.row.id === null || peer.row.id === Number(peer.sid)),
   );
   const sidByAddress = new Map(voters.map(({ row, sid }) => [row.address, sid]));
-  return members.containsQuorum(new Set(sidByAddress.values()));
+  return members.containsQuorum(new Set(sidByAddress.values())) ? voters : null;
 }
 
-/** Replaces each remedy that gives up writes with a sync from the leader, if no quorum needs this server. */
-export async function preferResync(findings: readonly Finding[], config: ServerConfig): Promise<Finding[]> {
+/**
+ * Replaces each remedy that gives up writes with a sync from the leader, if no quorum needs this server.
+ *
+ * @param intactZxid The last zxid that a repair would keep, or -1.
+ */
+export async function preferResync(
+  findings: readonly Finding[],
+  config: ServerConfig,
+  intactZxid: bigint,
+): Promise<Finding[]> {
   const locations = findings.map(({ next }) => getRepairLocation(next));
-  const canResync = locations.some((location) => location !== null) && (await hasQuorumWithoutSelf(config));
+  const quorum = locations.some((location) => location !== null) ? await findQuorumWithoutSelf(config) : null;
+  const isQuorumBehind = quorum?.every(({ zxid }) => zxid !== undefined && zxid < intactZxid) === true;
   return findings.map((finding, i) => {
     const location = locations[i];
-    if (!canResync || location === null) return finding;
+    if (quorum === null || location === null) return finding;
     const isRunning = hasRemedyType(finding.next, "backUpAndSelfRepair");
+    // A running member logs transactions before the others have applied them.
+    if (isQuorumBehind && !isRunning) return { ...finding, next: formatRescueSteps(location, intactZxid) };
     const canSelfRepair = isRunning || hasRemedyType(finding.next, "selfRepair");
     return { ...finding, next: { type: "resync", location, isRunning, canSelfRepair } };
   });
+}
+
+function formatRescueSteps({ dataDir, dataLogDir }: DataLocation, intactZxid: bigint): string {
+  const dirs = `${quoteShellArg(dataDir)} --logs ${quoteShellArg(dataLogDir)}`;
+  return (
+    `the serving members have not reached ${formatHex(intactZxid)}, so they have lost data. Keep this server ` +
+    `stopped, because it would replace its data with theirs. Run: zabra doctor ${dirs} --repair. Then, to ` +
+    `preview and bring back its znodes, run: zabra restore ${dirs} --server <a serving member>`
+  );
 }
 
 function getRepairLocation(remedy: Finding["next"]): DataLocation | null {

@@ -1,5 +1,5 @@
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import { resyncCondition } from "../../util/recoveryAdvice.ts";
+import { resyncCondition, startOthersFirstHint } from "../../util/recoveryAdvice.ts";
 import type { NoticeCode } from "../../util/zabraError.ts";
 import type { DataLocation } from "./dataLocation.ts";
 
@@ -193,6 +193,7 @@ function formatBackupHint(location: DataLocation, wording: RemedyWording): strin
 function formatRepairHint(location: DataLocation, wording: RemedyWording): string {
   return (
     `${wording.formatRepair(location)}, unless you can restore an exact copy of the file. ` +
+    (location.isMember ? `${startOthersFirstHint}. ` : "") +
     "The repair previews its changes and asks for confirmation"
   );
 }

@@ -38,7 +38,8 @@ export async function runRepair(diagnosis: LocatedDiagnosis, skipPrompt: boolean
     );
   if (diagnosis.canResync === true) {
     process.stderr.write(
-      "\nA resync from the leader, as described above, loses nothing, but a repair can.\n",
+      "\nA resync from the leader, as described above, loses nothing unless the other members have lost " +
+        "data too. A repair can lose writes.\n",
     );
     if (!skipPrompt) {
       process.stderr.write("no changes were made: follow the next step above (--yes repairs regardless)\n");
