@@ -12,7 +12,8 @@ export const repairFirstHint =
 /** A repaired member votes with the data that it has left. */
 export const startOthersFirstHint =
   "Start all other members first, and repair only if they elect no leader, because a repaired member can " +
-  "erase the newer writes of a member that is down";
+  "erase the newer writes of a member that is down. If several members are corrupt, run the doctor on each, " +
+  "and first repair the one whose intact data has the highest zxid";
 
 export const overrideLimitHint =
   "Never give that file to a quorum of members while another member has more data, even corrupt data, " +

@@ -182,8 +182,11 @@ function formatRescueSteps({ dataDir, dataLogDir }: DataLocation, intactZxid: bi
   const dirs = `${quoteShellArg(dataDir)} --logs ${quoteShellArg(dataLogDir)}`;
   return (
     `the serving members have not reached ${formatHex(intactZxid)}, so they have lost data. Keep this server ` +
-    `stopped, because it would replace its data with theirs. Run: zabra doctor ${dirs} --repair. Then, to ` +
-    `preview and bring back its znodes, run: zabra restore ${dirs} --server <a serving member>`
+    "stopped until the last step, whatever the repair advises, because it would replace its data with theirs. " +
+    `Run: zabra doctor ${dirs} --repair. Then follow any advice about a final snapshot, and back up the ` +
+    "serving members, because the next command discards their newer writes unless you limit it with --path. " +
+    `To preview and bring back the znodes, run: zabra restore ${dirs} --server <a serving member>. Finally, ` +
+    "start this server"
   );
 }
 
