@@ -160,7 +160,10 @@ describe("advice for a standalone server", function () {
   });
 
   it("keeps the data that is moved out of a temporary directory", async function () {
-    if (!root.startsWith("/tmp/")) this.skip();
+    if (!root.startsWith("/tmp/")) {
+      process.stdout.write("skipped: the temporary directory of this system is not under /tmp\n");
+      return this.skip();
+    }
     const warnings = getMountWarnings("");
     const moved = { ...dirs };
     for (const warning of warnings) {
