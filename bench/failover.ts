@@ -1,8 +1,9 @@
-// Measures what clients see when the leader of an ensemble is stopped, killed or frozen, alternating
-// between Zabra and ZooKeeper. Real clients on the followers send one write at a time, 10 ms apart.
+// Measures what clients see when the leader of an ensemble is stopped, killed or frozen, and during a
+// rolling restart, alternating between Zabra and ZooKeeper. Real clients are spread evenly over all members,
+// have all of them in their connect strings, and send one write at a time, 10 ms apart.
 //
 //   npm run bench:failover -- [--rounds 5] [--warm-up 3] [--servers zabra,apache] [--libraries curator,kazoo]
-//     [--size 3] [--timeout 30000] [--set name=value]... [stop kill freeze]
+//     [--size 3] [--timeout 30000] [--set name=value]... [stop kill freeze rolling]
 //
 // - --libraries also accepts go and node. Both wait for minutes if they reconnect to the frozen server.
 // - --size is the number of voters.
@@ -11,7 +12,12 @@
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { FailoverDriver, parseSettings, processFaults } from "../compat/faults/failover/failoverDriver.ts";
+import {
+  FailoverDriver,
+  parseSettings,
+  processFaults,
+  type Observation,
+} from "../compat/faults/failover/failoverDriver.ts";
 import { buildWriters, WriterPool } from "../compat/faults/failover/writerPool.ts";
 import { Ensemble } from "../compat/harness/ensemble.ts";
 import { orderForRound } from "./alternatingRuns.ts";
@@ -33,21 +39,23 @@ const { values, positionals } = parseArgs({
     set: { type: "string", multiple: true },
   },
 });
+type Scenario = readonly [title: string, run: (driver: FailoverDriver) => Promise<Observation[]>];
+const allScenarios: Readonly<Record<string, Scenario>> = {
+  stop: ["Leader stopped", (driver) => driver.run(processFaults.stop)],
+  kill: ["Leader killed", (driver) => driver.run(processFaults.kill)],
+  freeze: ["Leader frozen", (driver) => driver.run(processFaults.freeze)],
+  rolling: ["Rolling restart", (driver) => driver.runRollingRestart()],
+};
 for (const name of positionals)
-  if (!(name in processFaults)) throw new Error(`unknown fault ${name}; use stop, kill or freeze`);
-const faults = Object.entries(processFaults).filter(
+  if (!(name in allScenarios)) throw new Error(`unknown fault ${name}; use stop, kill, freeze or rolling`);
+const scenarios = Object.entries(allScenarios).filter(
   ([name]) => positionals.length === 0 || positionals.includes(name),
 );
 const size = Number(values.size);
 if (!Number.isInteger(size) || size < 3) throw new Error(`--size must be 3 or more, not ${values.size}`);
 const settings = parseSettings(values.set);
 const serverNames = values.servers.split(",");
-const writersPerLibrary = 3;
-const titleByFault: Readonly<Record<string, string>> = {
-  stop: "Leader stopped",
-  kill: "Leader killed",
-  freeze: "Leader frozen",
-};
+const writersPerLibrary = 2;
 // Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
 process.env["APACHE_JVM"] ??= "-Xmx1g";
 
@@ -62,30 +70,32 @@ for (const name of serverNames) {
   const members = Array.from({ length: size }, () => name);
   const ensemble = await Ensemble.create(members, { profile: "plain", settings });
   await ensemble.start();
-  candidates.push({ name, ensemble, driver: new FailoverDriver(ensemble, pool, writersPerLibrary) });
+  candidates.push({ name, ensemble, driver: new FailoverDriver(ensemble, pool, writersPerLibrary, true) });
 }
 
 for (let round = 0; round < Number(values.rounds); round++) {
-  for (const [faultName, fault] of faults)
+  for (const [faultName, [faultTitle, run]] of scenarios)
     for (const { name, driver } of orderForRound(candidates, round)) {
       // The previous leader has just restarted, so every failover needs its own warm-up.
       await driver.connectWriters();
       await sleep(Number(values["warm-up"]) * 1000);
-      const observations = await driver.run(fault);
+      const observations = await run(driver);
       await driver.close();
       if (driver.violations.length > 0) throw new Error(`${name}: ${driver.violations.join("\n")}`);
-      const gapMs = median(observations.map((observation) => observation.gapMs));
+      const gapsMs = observations.map((observation) => observation.gapMs);
+      const [gapMs, maxGapMs] = [median(gapsMs), Math.max(...gapsMs)];
       const disconnects = observations.filter(({ hasDisconnected }) => hasDisconnected).length;
       const failedRequests = observations.flatMap(({ errors }) => errors).length;
       results.record(`${faultName}: median client's longest write gap, ms`, name, gapMs);
+      results.record(`${faultName}: longest write gap of any client, ms`, name, maxGapMs);
       results.record(`${faultName}: disconnected clients`, name, disconnects);
       results.record(`${faultName}: failed requests`, name, failedRequests);
-      const title = `${titleByFault[faultName]}, ${formatCount(observations.length, "client")}`;
-      recordSamples({ id: faultName, title }, name, { gapMs, disconnects, failedRequests });
+      const title = `${faultTitle}, ${formatCount(observations.length, "client")}`;
+      recordSamples({ id: faultName, title }, name, { gapMs, maxGapMs, disconnects, failedRequests });
     }
   process.stderr.write(`round ${round + 1} done\n`);
 }
-results.print(`leader failure, ${(size - 1) * writersPerLibrary * pool.libraries.length} clients`, true);
+results.print(`${size * writersPerLibrary * pool.libraries.length} clients`, true);
 for (const { ensemble } of candidates) await ensemble.destroy();
 rmSync(dir, { recursive: true });
 process.exit(0);

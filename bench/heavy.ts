@@ -18,7 +18,10 @@ await measureStandaloneServers([
   { name: "raftkeeper", title: "RaftKeeper's mix", workload: "raftkeeper", connections: 100 },
 ]);
 await measureStandaloneServers(
-  [{ name: "tls", title: "`getData` over TLS", workload: "read", connections: 200 }],
+  [
+    { name: "tls", title: "`getData` over TLS", workload: "read", connections: 200 },
+    { name: "tls-sessions", title: "New sessions over TLS", workload: "sessions", connections: 16 },
+  ],
   { hasTls: true },
 );
 // Each row gets new servers, so that the transaction logs do not add up.

@@ -21,6 +21,7 @@ import {
   startBenchServer,
   waitUntilIdle,
 } from "./servers.ts";
+import { getWarmUpSeconds } from "./warmUp.ts";
 
 reportConditionsOnExit();
 
@@ -30,7 +31,7 @@ const { values } = parseArgs({
     "name-length": { type: "string", default: "20" },
     rounds: { type: "string", default: "3" },
     seconds: { type: "string", default: "2" },
-    "warm-up": { type: "string", default: "10" },
+    "warm-up": { type: "string" },
     servers: { type: "string", default: "zabra,apache" },
   },
 });
@@ -81,7 +82,7 @@ for (const name of serverNames) {
   const request = (index: number) => buildCreateRequest(getChildPath(index), emptyData);
   await server.client.run({ getRequest: request, outstanding: 100, count: Number(values.children) });
   const readers = await Promise.all(Array.from({ length: 16 }, () => LoadClient.open(server.address)));
-  await runReaders(readers, server.client, Number(values["warm-up"]));
+  await runReaders(readers, server.client, getWarmUpSeconds(name, "standalone", true, values["warm-up"]));
   candidates.push({ name, server, readers });
 }
 

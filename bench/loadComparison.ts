@@ -1,15 +1,16 @@
 // Runs the rows of ordinaryClients.ts and heavy.ts. Alternates between the servers, and prints the median of
 // the rounds. Arguments select rows by name. The options are:
 //
-//   [--seconds 3] [--rounds 5] [--warm-up 5] [--scale 10] [--slow-ms 4]
+//   [--seconds 3] [--sustained-seconds 60] [--rounds 5] [--warm-up 5] [--scale 10] [--slow-ms 4]
 //   [--servers zabra,apache,floor,previous]
 //
+// - --warm-up replaces the times in warmUp.ts.
 // - --scale multiplies the number of connections, up to what the open file limit allows.
 // - --slow-ms adds a delay to every disk sync of a standalone server.
 import { execFileSync, fork, type ChildProcess } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import type { Address } from "../src/cli/bench/loadClient.ts";
+import { LoadClient, type Address } from "../src/cli/bench/loadClient.ts";
 import { orderForRound } from "./alternatingRuns.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import type { GeneratorResult, GeneratorSpec } from "./loadGenerator.ts";
@@ -17,17 +18,20 @@ import { formatCount, recordSamples } from "./samples.ts";
 import {
   createBenchDir,
   createBenchEnsemble,
-  getCpuSeconds,
   getMemoryMb,
   longSessionSettings,
   parseServerNames,
   startBenchServer,
+  startCpuMeter,
   waitUntilIdle,
   type BenchServer,
+  type CpuCost,
   type ServerName,
 } from "./servers.ts";
 import { createSlowDiskPrefix } from "./slowDisk.ts";
 import { median, printTable } from "./table.ts";
+import { createNodes } from "./treeFixture.ts";
+import { getWarmUpSeconds, warmUp, type Deployment } from "./warmUp.ts";
 
 reportConditionsOnExit();
 // The launcher's default JVM flags favor startup time over throughput. The heap must hold all created znodes.
@@ -37,29 +41,31 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     seconds: { type: "string", default: "3" },
+    "sustained-seconds": { type: "string", default: "60" },
     rounds: { type: "string", default: "5" },
-    "warm-up": { type: "string", default: "5" },
+    "warm-up": { type: "string" },
     scale: { type: "string", default: "1" },
     "slow-ms": { type: "string", default: "0" },
     servers: { type: "string", default: "zabra,apache" },
   },
 });
 const serverNames = parseServerNames(values.servers);
-const warmUpSeconds = Number(values["warm-up"]);
-/** Three JVMs that share the cores need longer to finish JIT compilation. */
-const ensembleWarmUpFactor = 3;
 /** How long the background load runs before and after the newcomers. */
 const rampSeconds = 0.7;
 const reservedDescriptors = 1000;
 const maxConnections =
   (Number(execFileSync("sh", ["-c", "ulimit -n"], { encoding: "utf8" })) || Infinity) - reservedDescriptors;
 
-export interface Row extends Pick<GeneratorSpec, "workload" | "connections" | "bytes"> {
+export interface Row extends Pick<GeneratorSpec, "workload" | "connections" | "outstanding" | "bytes"> {
   readonly name: string;
   /** Describes the workload, without the number of connections. */
   readonly title: string;
   /** If set, this many clients open and close sessions during the workload, and only they are measured. */
   readonly newcomers?: number;
+  /** If set, all clients of an ensemble connect to one member. */
+  readonly at?: "leader" | "follower";
+  /** If set, the tree grows by this many znodes, and the rounds are long enough for several snapshots. */
+  readonly sustainedTreeSize?: number;
 }
 
 function selectRows(rows: readonly Row[]): Row[] {
@@ -74,13 +80,12 @@ function selectRows(rows: readonly Row[]): Row[] {
 /** A standalone server or an ensemble under test. */
 interface Candidate {
   readonly name: ServerName;
+  /** The leader comes first. */
   readonly servers: readonly Address[];
   readonly pids: readonly number[];
 }
 
-interface Measurement extends GeneratorResult {
-  /** Server CPU time per operation, in microseconds. */
-  readonly cpuUs: number;
+interface Measurement extends GeneratorResult, CpuCost {
   /** Peak resident memory of the servers since they started. */
   readonly peakMb: number;
 }
@@ -111,6 +116,7 @@ const details: (string | number)[][] = [
     "p99 ms",
     "max ms",
     "CPU µs",
+    "thread µs",
     "peak MB",
     "generator %",
   ],
@@ -132,6 +138,7 @@ function recordResults(label: string, results: ReadonlyMap<ServerName, readonly 
       getMedian(name, "p99Ms"),
       Math.max(...getAll(name, "maxMs")),
       getMedian(name, "cpuUs"),
+      getMedian(name, "busiestThreadUs"),
       Math.max(...getAll(name, "peakMb")),
       getMedian(name, "generatorCpu") * 100,
     ]);
@@ -146,20 +153,19 @@ function recordResults(label: string, results: ReadonlyMap<ServerName, readonly 
 }
 
 function recordMeasurement(row: Row, server: ServerName, measurement: Measurement): void {
-  const { perSecond, p50Ms, p99Ms, maxMs, cpuUs, peakMb } = measurement;
-  recordSamples(
-    { id: row.name, title: `${row.title}, ${formatCount(row.connections, "connection")}` },
-    server,
-    {
-      throughput: perSecond,
-      p50Ms,
-      p99Ms,
-      maxMs,
-      // With newcomers, most of the CPU time goes to the background load.
-      cpuUs: row.newcomers === undefined ? cpuUs : Number.NaN,
-      peakMemoryMb: peakMb,
-    },
-  );
+  const { perSecond, p50Ms, p99Ms, maxMs, cpuUs, busiestThreadUs, peakMb } = measurement;
+  const pipelining = row.outstanding === undefined ? "" : ` with ${row.outstanding} in flight`;
+  const member = row.at === undefined ? "" : `, on the ${row.at}`;
+  const title = `${row.title}, ${formatCount(row.connections, "connection")}${pipelining}${member}`;
+  recordSamples({ id: row.name, title }, server, {
+    throughput: perSecond,
+    p50Ms,
+    p99Ms,
+    maxMs,
+    // With newcomers, most of the CPU time goes to the background load.
+    ...(row.newcomers === undefined && { cpuUs, busiestThreadUs }),
+    peakMemoryMb: peakMb,
+  });
 }
 
 /** The generator processes for one row and one candidate. */
@@ -195,23 +201,45 @@ async function startLoad({ name, newcomers, ...spec }: Row, servers: readonly Ad
   };
 }
 
-async function measureRow(row: Row, candidates: readonly Candidate[], warmUpFactor = 1): Promise<void> {
+async function growTree(server: Address, znodeCount: number): Promise<void> {
+  const client = await LoadClient.open(server);
+  await createNodes(client, Math.ceil(znodeCount * Number(values.scale)));
+  await client.close();
+}
+
+async function measureRow(
+  row: Row,
+  candidates: readonly Candidate[],
+  deployment: Deployment,
+  isFirstRow: boolean,
+): Promise<void> {
   const allPids = candidates.flatMap(({ pids }) => pids);
   const trials: (Candidate & { readonly load: Load; readonly results: Measurement[] })[] = [];
   for (const candidate of candidates) {
-    const load = await startLoad(row, candidate.servers);
-    await load.measure(warmUpSeconds * warmUpFactor);
+    const { name, servers, pids } = candidate;
+    if (row.sustainedTreeSize !== undefined) await growTree(servers[0], row.sustainedTreeSize);
+    const load = await startLoad(
+      row,
+      row.at === undefined ? servers : [servers[row.at === "leader" ? 0 : 1]],
+    );
+    const warmUpSeconds = getWarmUpSeconds(name, deployment, isFirstRow, values["warm-up"]);
+    await warmUp(
+      `${row.name}, ${name}`,
+      pids,
+      warmUpSeconds,
+      async (seconds) => (await load.measure(seconds)).operations,
+    );
     trials.push({ ...candidate, load, results: [] });
   }
+  const seconds = Number(row.sustainedTreeSize === undefined ? values.seconds : values["sustained-seconds"]);
   for (let round = 0; round < Number(values.rounds); round++) {
     for (const { load, pids, results } of orderForRound(trials, round)) {
       await waitUntilIdle(allPids);
-      const getServerCpuSeconds = (): number => pids.reduce((sum, pid) => sum + getCpuSeconds(pid), 0);
-      const cpuBefore = getServerCpuSeconds();
-      const result = await load.measure(Number(values.seconds));
+      const getCpuCost = startCpuMeter(pids);
+      const result = await load.measure(seconds);
       results.push({
         ...result,
-        cpuUs: ((getServerCpuSeconds() - cpuBefore) * 1e6) / result.operations,
+        ...getCpuCost(result.operations),
         peakMb: pids.reduce((sum, pid) => sum + getMemoryMb(pid, "VmHWM"), 0),
       });
     }
@@ -226,7 +254,7 @@ async function measureRow(row: Row, candidates: readonly Candidate[], warmUpFact
 
 export async function measureStandaloneServers(
   allRows: readonly Row[],
-  { hasTls = false } = {},
+  { hasTls = false, hasOneCore = false } = {},
 ): Promise<void> {
   const rows = selectRows(allRows);
   if (rows.length === 0) return;
@@ -235,7 +263,10 @@ export async function measureStandaloneServers(
     const dir = createBenchDir();
     // With its default backlog of 50, ZooKeeper would drop connection attempts, which then wait for a second.
     const settings = { ...longSessionSettings, clientPortListenBacklog: "4096" };
-    const prefix = values["slow-ms"] === "0" ? [] : createSlowDiskPrefix(values["slow-ms"], dir);
+    const prefix = [
+      ...(hasOneCore ? ["taskset", "-c", "0"] : []),
+      ...(values["slow-ms"] === "0" ? [] : createSlowDiskPrefix(values["slow-ms"], dir)),
+    ];
     started.push({ name, server: await startBenchServer(name, { dir, settings, prefix, hasTls }) });
   }
   const candidates = started.map(({ name, server }) => ({
@@ -248,6 +279,8 @@ export async function measureStandaloneServers(
     await measureRow(
       row,
       candidates.filter(({ name }) => name !== "floor" || row.workload !== "discovery"),
+      hasOneCore ? "oneCore" : "standalone",
+      row === rows[0],
     );
   for (const { server } of started) {
     await server.destroy();
@@ -262,12 +295,13 @@ export async function measureEnsembles(
   const rows = selectRows(allRows);
   const name = serverNames.filter((kind) => kind === "zabra" || kind === "apache").at(candidates.length);
   if (name === undefined || rows.length === 0) {
-    for (const row of rows) await measureRow(row, candidates, ensembleWarmUpFactor);
+    for (const row of rows) await measureRow(row, candidates, "ensemble", row === rows[0]);
     return;
   }
   await using ensemble = await createBenchEnsemble(name, longSessionSettings);
   await ensemble.start();
-  const { members } = ensemble;
+  const leader = await ensemble.waitUntilFormed();
+  const members = [leader, ...ensemble.getMembersExcept(leader)];
   const servers = members.map(({ port }) => ({ host: "127.0.0.1", port }));
   const pids = members.map(({ pid }) => pid);
   await measureEnsembles(allRows, [...candidates, { name, servers, pids }]);

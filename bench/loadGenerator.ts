@@ -12,6 +12,8 @@ export interface GeneratorSpec {
   /** The size of the values in a heavy workload. */
   readonly bytes?: number;
   readonly connections: number;
+  /** The number of requests in flight on each connection, if it is not 1. */
+  readonly outstanding?: number;
   readonly servers: readonly Address[];
   /** The parent znode for the workload. It must not exist yet. */
   readonly root: string;
@@ -46,11 +48,11 @@ async function churnSessions(
 }
 
 async function prepare(spec: GeneratorSpec): Promise<Measure> {
-  const { workload, connections, servers, root } = spec;
+  const { workload, connections, outstanding = 1, servers, root } = spec;
   if (workload === "sessions") return (seconds) => churnSessions(servers[0], connections, seconds);
   if (workload === "discovery") return startServiceDiscovery(servers[0], root, connections);
   if (!isWorkload(workload)) return startHeavyWorkload(workload, { bytes: 100, ...spec });
-  const run = await LoadRun.start({ servers, connections, outstanding: 1, bytes: 100, root, seconds: 0 });
+  const run = await LoadRun.start({ servers, connections, outstanding, bytes: 100, root, seconds: 0 });
   return async (seconds) => (await run.measure(workload, seconds)).latencies;
 }
 

@@ -26,6 +26,7 @@ import {
 } from "./servers.ts";
 import { createSlowDiskPrefix } from "./slowDisk.ts";
 import { median, printTable } from "./table.ts";
+import { getWarmUpSeconds } from "./warmUp.ts";
 
 reportConditionsOnExit();
 
@@ -45,7 +46,7 @@ const { values, positionals } = parseArgs({
     rounds: { type: "string", default: "3" },
     servers: { type: "string", default: "zabra,apache,floor" },
     cores: { type: "string", default: "0" },
-    "warm-up": { type: "string", default: "5" },
+    "warm-up": { type: "string" },
     "slow-ms": { type: "string", default: "0" },
     tls: { type: "boolean", default: false },
   },
@@ -53,8 +54,6 @@ const { values, positionals } = parseArgs({
 const seconds = Number(values.seconds);
 const serverNames = parseServerNames(values.servers).filter((name) => name !== "floor" || !values.tls);
 const coreCounts = values.cores.split(",").map(Number);
-/** Warm-up time under full load, so that JIT compilation finishes and throughput stabilizes. */
-const warmUpSeconds = Number(values["warm-up"]);
 /** The order matters: single-client cases must run after JIT warm-up, but while the tree is still small. */
 const loadProfiles: readonly (readonly [
   connections: number,
@@ -125,7 +124,12 @@ async function compareCandidates(candidates: readonly Candidate[], row: Benchmar
   for (const candidate of candidates) {
     const servers = [candidate.server.address];
     const run = await LoadRun.start({ servers, connections, outstanding, bytes, root, seconds });
-    await run.measure(row.workload, warmUpSeconds);
+    const isFirstRow = row === rows.find(({ cores }) => cores === row.cores);
+    const deployment = row.cores === 1 ? "oneCore" : "standalone";
+    await run.measure(
+      row.workload,
+      getWarmUpSeconds(candidate.name, deployment, isFirstRow, values["warm-up"]),
+    );
     trials.push({ candidate, run });
   }
   await runAlternating(trials, Number(values.rounds), pids, ({ candidate, run }) =>

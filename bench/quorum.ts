@@ -19,6 +19,7 @@ import { recordSamples } from "./samples.ts";
 import { createBenchEnsemble, getCpuSeconds, getMemoryMb, longSessionSettings } from "./servers.ts";
 import { createSlowDiskPrefix } from "./slowDisk.ts";
 import { median, printTable } from "./table.ts";
+import { getWarmUpSeconds } from "./warmUp.ts";
 
 reportConditionsOnExit();
 
@@ -28,15 +29,12 @@ const { values, positionals } = parseArgs({
     seconds: { type: "string", default: "3" },
     rounds: { type: "string", default: "2" },
     servers: { type: "string", default: "zabra,apache" },
-    "warm-up": { type: "string", default: "20" },
+    "warm-up": { type: "string" },
     "slow-ms": { type: "string", default: "0" },
   },
 });
 const seconds = Number(values.seconds);
 const serverNames = values.servers.split(",");
-const warmUpSeconds = Math.min(2, seconds);
-/** Initial JIT warm-up time. Throughput stabilizes slowly because three servers share one machine's cores. */
-const initialWarmUpSeconds = Number(values["warm-up"]);
 /** Idle CPU usage needs a longer sample, because CPU time has a resolution of 10 ms. */
 const idleSeconds = 5 * seconds;
 // Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
@@ -113,14 +111,15 @@ interface Candidate {
 }
 
 /** Warms up all three servers with both writes and reads. */
-async function warmUp({ ensemble, members }: Candidate): Promise<void> {
+async function warmUp({ name, ensemble, members }: Candidate): Promise<void> {
   // With a slow disk, connect only to the leader. The leader drops a follower that falls too far behind,
   // which would disconnect that follower's clients.
   const targets = values["slow-ms"] === "0" ? members : [await ensemble.waitUntilFormed()];
   const servers = targets.map(({ port }) => ({ host: "127.0.0.1", port }));
   const loadOptions = { servers, connections: 64, outstanding: 16, bytes: 100, seconds, root: "/warm-up" };
   const run = await LoadRun.start(loadOptions);
-  for (const workload of ["set", "get"] as const) await run.measure(workload, initialWarmUpSeconds / 2);
+  const warmUpSeconds = getWarmUpSeconds(name, "ensemble", true, values["warm-up"]);
+  for (const workload of ["set", "get"] as const) await run.measure(workload, warmUpSeconds / 2);
   run.destroy();
 }
 
@@ -158,7 +157,7 @@ async function compareCandidates(candidates: readonly Candidate[], row: Benchmar
   const trials: Trial<Candidate>[] = [];
   for (const candidate of candidates) {
     const run = await startLoad(candidate, row);
-    await run.measure(row.workload, warmUpSeconds);
+    await run.measure(row.workload, getWarmUpSeconds(candidate.name, "ensemble", false, values["warm-up"]));
     trials.push({ candidate, run });
   }
   await runAlternating(trials, Number(values.rounds), pids, ({ candidate, run }) =>

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdtempSync, readFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { build } from "esbuild";
@@ -57,6 +57,48 @@ export function getCpuSeconds(pid: number): number {
   } catch {
     return Number.NaN;
   }
+}
+
+/** Returns the CPU time of each thread of the processes in seconds, by thread ID. Linux only. */
+function readThreadCpuSeconds(pids: readonly number[]): Map<string, number> {
+  const secondsByThread = new Map<string, number>();
+  for (const pid of pids)
+    for (const thread of existsSync(`/proc/${pid}`) ? readdirSync(`/proc/${pid}/task`) : []) {
+      try {
+        const nanoseconds = Number.parseInt(
+          readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"),
+          10,
+        );
+        secondsByThread.set(thread, nanoseconds / 1e9);
+      } catch {
+        // The thread has just ended.
+      }
+    }
+  return secondsByThread;
+}
+
+/** CPU time per operation, in microseconds. */
+export interface CpuCost {
+  /** The sum over all threads of all servers. */
+  readonly cpuUs: number;
+  /** The thread that used the most. It limits the throughput on a machine with spare cores. */
+  readonly busiestThreadUs: number;
+}
+
+/** Starts to measure the processes. The returned function divides their CPU time by a number of operations. */
+export function startCpuMeter(pids: readonly number[]): (operations: number) => CpuCost {
+  const getTotalSeconds = (): number => pids.reduce((sum, pid) => sum + getCpuSeconds(pid), 0);
+  const [totalBefore, threadsBefore] = [getTotalSeconds(), readThreadCpuSeconds(pids)];
+  return (operations) => {
+    const threadSeconds = [...readThreadCpuSeconds(pids)].map(
+      ([thread, seconds]) => seconds - (threadsBefore.get(thread) ?? 0),
+    );
+    return {
+      cpuUs: ((getTotalSeconds() - totalBefore) * 1e6) / operations,
+      busiestThreadUs:
+        threadSeconds.length === 0 ? Number.NaN : (Math.max(...threadSeconds) * 1e6) / operations,
+    };
+  };
 }
 
 /** Long session timeouts, so that idle sessions do not expire while other sessions are being measured. */

@@ -54,8 +54,8 @@ export interface Observation {
 }
 
 /**
- * Fails the leader of an ensemble repeatedly while clients of the other members write. A client keeps its
- * session across failovers until it is disturbed, or until its member is the leader.
+ * Fails the leader of an ensemble repeatedly while clients write. A client keeps its session across failovers
+ * until it is disturbed, or until its member should have no clients.
  */
 export class FailoverDriver {
   /** Writes that were lost, repeated or reordered, and watches that did not fire exactly once. */
@@ -64,11 +64,13 @@ export class FailoverDriver {
   readonly #ensemble: Ensemble;
   readonly #pool: WriterPool;
   readonly #writersPerLibrary: number;
+  readonly #hasLeaderClients: boolean;
   readonly #memberByWriter = new Map<WriterHistory, Member>();
   #failoverCount = 0;
 
-  /** Each member except the leader gets `writersPerLibrary` clients of each library. */
-  constructor(ensemble: Ensemble, pool: WriterPool, writersPerLibrary = 1) {
+  /** Each member gets `writersPerLibrary` clients of each library, but the leader only on request. */
+  constructor(ensemble: Ensemble, pool: WriterPool, writersPerLibrary = 1, hasLeaderClients = false) {
+    this.#hasLeaderClients = hasLeaderClients;
     this.#ensemble = ensemble;
     this.#pool = pool;
     this.#writersPerLibrary = writersPerLibrary;
@@ -83,14 +85,17 @@ export class FailoverDriver {
     return Number(tickTime) * Number(syncLimit);
   }
 
-  /** Gives every member except the leader its clients, and returns the leader. */
+  /** Gives the members their clients, and returns the leader. */
   async connectWriters(): Promise<Member> {
     const leader = await this.#waitUntilComplete();
+    const excludedMember = this.#hasLeaderClients ? null : leader;
     await this.close(
-      this.#writers.filter((writer) => writer.isDisturbed || this.#memberByWriter.get(writer) === leader),
+      this.#writers.filter(
+        (writer) => writer.isDisturbed || this.#memberByWriter.get(writer) === excludedMember,
+      ),
     );
     await withSession(this.#ensemble, async (session) => {
-      for (const member of this.#ensemble.getMembersExcept(leader))
+      for (const member of this.#ensemble.members.filter((candidate) => candidate !== excludedMember))
         for (const library of this.#pool.libraries) {
           const { length } = this.#writers.filter(
             (writer) => writer.library === library && this.#memberByWriter.get(writer) === member,
@@ -124,6 +129,27 @@ export class FailoverDriver {
     await fault.clear(leader);
     await this.#waitUntilComplete();
     await this.#waitForWrites();
+    return this.#collectObservations(startMs, gapByWriter);
+  }
+
+  /** Restarts the leader last. Each restart waits until all members serve and all clients write again. */
+  async runRollingRestart(): Promise<Observation[]> {
+    const leader = await this.connectWriters();
+    await this.#setWatches();
+    const startMs = performance.now();
+    for (const member of [...this.#ensemble.getMembersExcept(leader), leader]) {
+      await member.stop();
+      await member.launch();
+      await this.#waitUntilComplete();
+      await this.#waitForWrites();
+    }
+    return this.#collectObservations(startMs, new Map());
+  }
+
+  async #collectObservations(
+    startMs: number,
+    gapByWriter: ReadonlyMap<WriterHistory, number>,
+  ): Promise<Observation[]> {
     await this.#triggerWatches();
     return Array.from(this.#memberByWriter, ([writer, { sid }]) => {
       const { library, hasDisconnected, hasLostLatch, isDisturbed } = writer;
