@@ -1,4 +1,4 @@
-// Reads a plain TCP socket without Node's stream layer. With one request in flight per connection, that layer
+// Reads a TCP or TLS socket without Node's stream layer. With one request in flight per connection, that layer
 // costs about as much as handling the request. All sockets read into one buffer, which never leaves this file
 // unless the receiver borrows it.
 import type { Duplex } from "node:stream";
@@ -50,12 +50,15 @@ function onRead(
 /**
  * Delivers a socket's further input to `receiver` instead of its "data" listeners, and returns the file
  * descriptor for direct writes. Returns null, and changes nothing, if the socket has unread input, is not a
- * TCP socket, or the platform does not allow direct I/O. Never pass a TLS socket.
+ * network socket, or the platform does not allow direct I/O.
+ *
+ * A TLS socket delivers its decrypted input in the same way, even for a moment after it was paused. Its output
+ * must go through the stream, so the result is null.
  */
 export function enableDirectIo(socket: Duplex, receiver: InputReceiver): number | null {
   const fd = getFileDescriptor(socket);
   if (fd === null || socket.readableLength > 0) return null;
   readBuffer ??= Buffer.allocUnsafeSlow(readBufferBytes);
   Object.assign(socket, { [receiverSymbol]: receiver });
-  return setReadBuffer(socket, readBuffer, onRead) ? fd : null;
+  return setReadBuffer(socket, readBuffer, onRead) && !("encrypted" in socket) ? fd : null;
 }

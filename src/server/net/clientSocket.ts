@@ -149,7 +149,7 @@ export class ClientSocket implements FrameListener, InputReceiver {
   readonly #deps: ClientSocketDeps;
   readonly #splitter: FrameSplitter;
   readonly #isSecure: boolean;
-  /** The socket's file descriptor if it uses direct I/O, or null if all I/O goes through the stream. */
+  /** The socket's file descriptor if it uses direct writes, or null if all output goes through the stream. */
   readonly #fd: number | null;
   #directlySentBytes = 0;
   #command: ClientCommand | null = null;
@@ -185,7 +185,7 @@ export class ClientSocket implements FrameListener, InputReceiver {
     const stream: OwnedStream = Object.assign(socket, { [ownerSymbol]: this });
     stream.on("data", listeners.data).on("drain", listeners.drain).on("error", listeners.error);
     stream.on("end", listeners.end).on("close", listeners.close);
-    this.#fd = isSecure ? null : enableDirectIo(stream, this);
+    this.#fd = enableDirectIo(stream, this);
   }
 
   /**

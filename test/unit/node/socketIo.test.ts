@@ -6,11 +6,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough, type Duplex } from "node:stream";
 import { buffer } from "node:stream/consumers";
+import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { expect } from "chai";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { isPoisonEnabled } from "../../../protocol/poison.ts";
 import { enableDirectIo } from "../../../src/node/socketInput.ts";
 import { writeOutput, writeParts } from "../../../src/node/socketOutput.ts";
+import { skipUnless } from "../../harness/platform.ts";
 
 const idleReceiver = { onInput: () => undefined, canBorrowInput: () => false };
 
@@ -110,6 +112,60 @@ describe("direct socket I/O", () => {
 
   it("is not enabled for a stream without a file descriptor", () => {
     expect(enableDirectIo(new PassThrough(), idleReceiver)).to.equal(null);
+  });
+});
+
+describe("direct input of a TLS socket", () => {
+  const pem = readFileSync(new URL("../../fixtures/tls/server.pem", import.meta.url));
+  let client: Socket;
+  let accepted: Socket;
+
+  beforeEach(async function () {
+    skipUnless(this, "posix");
+    const server = createTlsServer({ key: pem, cert: pem }).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const { port } = server.address() as AddressInfo;
+    client = connectTls({ host: "127.0.0.1", port, rejectUnauthorized: false });
+    [accepted] = await once(server, "secureConnection");
+    server.close();
+  });
+
+  afterEach(() => {
+    client?.destroy();
+    accepted?.destroy();
+  });
+
+  /** Sends data, and returns what arrives each way at a receiver that pauses after every chunk. */
+  async function transfer(data: Buffer): Promise<{ direct: Buffer; streamed: Buffer }> {
+    const [direct, streamed]: Uint8Array[][] = [[], []];
+    accepted.on("data", (chunk) => streamed.push(chunk));
+    const fd = enableDirectIo(accepted, {
+      onInput: (bytes, start, end) => {
+        direct.push(bytes.subarray(start, end));
+        accepted.pause();
+        setImmediate(() => accepted.resume());
+      },
+      canBorrowInput: () => false,
+    });
+    expect(fd, "a direct write would not be encrypted").to.equal(null);
+    client.end(data);
+    await once(accepted, "end");
+    return { direct: Buffer.concat(direct), streamed: Buffer.concat(streamed) };
+  }
+
+  it("delivers all decrypted input before the end event, across pauses", async () => {
+    const data = randomBytes(1_000_000);
+    const { direct, streamed } = await transfer(data);
+    expect(direct.equals(data)).to.equal(true);
+    expect(streamed).to.have.lengthOf(0);
+  });
+
+  it("falls back to the stream if Node lacks the internal method", async () => {
+    Object.defineProperty(Reflect.get(accepted, "_handle"), "useUserBuffer", { value: undefined });
+    const data = randomBytes(100_000);
+    const { direct, streamed } = await transfer(data);
+    expect(streamed.equals(data)).to.equal(true);
+    expect(direct).to.have.lengthOf(0);
   });
 });
 
