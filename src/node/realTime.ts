@@ -39,6 +39,13 @@ export function monotonicMs(): number {
   return performanceNow.call(performance);
 }
 
+const { nodeTiming }: Partial<typeof performance> = performance;
+
+/** Returns how long the event loop has waited for events, in ms. Stays 0 if the runtime does not measure it. */
+export function idleMs(): number {
+  return nodeTiming?.idleTime ?? 0;
+}
+
 /**
  * Time from system boot to process start, in ms. Add it to `monotonicMs()` to match the JVM's monotonic
  * clock, which counts from boot.

@@ -49,12 +49,14 @@ export type SliceWaiter = (serializedBytes: number) => Promise<number>;
 
 /** Minimum size of a file write, to amortize the fixed cost of each write. */
 const minWriteBytes = 64 * 1024;
+/** Serialization continues during a write or a sync, until this many bytes are waiting. */
+const maxWaitingBytes = 2 * 1024 * 1024;
 
 /**
- * Maximum number of unsynced snapshot bytes. If a large snapshot were synced only at the end, the next log
- * sync would wait for the entire snapshot and stall clients.
+ * The file is synced after each write that leaves this many bytes unsynced, because a log sync can have to wait
+ * for them. A slow disk gets fewer syncs, since more bytes accumulate for each write.
  */
-const maxUnsyncedBytes = 2 * 1024 * 1024;
+const maxUnsyncedBytes = 256 * 1024;
 
 export interface WrittenSnapshot {
   readonly name: string;
@@ -106,7 +108,12 @@ export async function prepareSnapshot(
       options.compression === "gz" ? createDeflater() : null,
     );
     await output.start();
-    await writeSections(output, source, options, waitForNextSlice);
+    try {
+      await writeSections(output, source, options, waitForNextSlice);
+    } finally {
+      // The file must not be closed during a write, even if the snapshot was canceled.
+      await output.waitUntilWritten();
+    }
     await output.finish();
     bytes = await file.size();
     uncompressedBytes = output.serializedBytes;
@@ -131,7 +138,7 @@ async function writeSections(
   for (let nodeLimit = maxFirstSliceNodes; ;) {
     const lagBytes = (options.getTargetBytes?.() ?? 0) - output.serializedBytes;
     if (!writeSlices(source, writer, nodeLimit, lagBytes)) break;
-    if (writer.length >= minWriteBytes) await output.flush();
+    if (writer.length >= (output.isWriting ? maxWaitingBytes : minWriteBytes)) await output.flush();
     nodeLimit = await waitForNextSlice(output.serializedBytes);
   }
   const { zxid, digest } = source.getFinalDigest();
@@ -197,9 +204,13 @@ export async function streamSnapshot(
   }
 }
 
-/** Checksums bytes, then compresses them and writes them to the file. */
+/** Checksums bytes, then compresses them and writes them to the file in the background. */
 class SnapshotOutput {
   readonly writer = new JuteWriter(256 * 1024);
+  isWriting = false;
+  /** The bytes that are being written. */
+  readonly #flushed = new JuteWriter(256 * 1024);
+  #lastWrite: Promise<void> = Promise.resolve();
   readonly #file: FileHandle;
   readonly #compression: SnapshotCompression;
   readonly #deflater: Deflater | null;
@@ -237,15 +248,30 @@ class SnapshotOutput {
     this.writer.writeString("/");
   }
 
+  /** Rejects if the last write has failed. */
+  waitUntilWritten(): Promise<void> {
+    return this.#lastWrite;
+  }
+
+  /** Waits for the previous write, and starts the next one. */
   async flush(): Promise<void> {
+    await this.#lastWrite;
     this.#updateChecksum();
-    const bytes = this.writer.view();
+    this.#flushed.clear();
+    this.#flushed.writeBytes(this.writer.view());
+    this.#flushedBytes += this.writer.length;
+    this.writer.clear();
+    this.#checksumOffset = 0;
+    this.isWriting = true;
+    this.#lastWrite = this.#compressAndWrite(this.#flushed.view());
+    const onSettled = (): void => void (this.isWriting = false);
+    this.#lastWrite.then(onSettled, onSettled);
+  }
+
+  async #compressAndWrite(bytes: Uint8Array): Promise<void> {
     if (this.#deflater !== null) await this.#write(await this.#deflater.push(bytes));
     else if (this.#compression === "snappy") await this.#writeSnappy(bytes);
     else await this.#write(bytes);
-    this.#flushedBytes += bytes.length;
-    this.writer.clear();
-    this.#checksumOffset = 0;
   }
 
   async #writeSnappy(bytes: Uint8Array): Promise<void> {

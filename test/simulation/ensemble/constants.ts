@@ -59,6 +59,7 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
     maxSliceNodes: [3],
     maxFirstSliceNodes: [1],
     minWriteBytes: [128],
+    maxWaitingBytes: [512],
     maxUnsyncedBytes: [1024],
   },
   "zab/learner/learner.ts": { maxDialAttempts: [2] },

@@ -178,6 +178,47 @@ describe("writeSnapshot", () => {
     ]);
   });
 
+  it("serializes during a write, up to a limit, and closes the file only after that write", async () => {
+    const disk = await createEmptyDisk();
+    const source = new ReplaySource(new RecordingSink(), 0n);
+    source.writeNodes = (writer) => {
+      writer.writeBytes(new Uint8Array(128 * 1024));
+      return true;
+    };
+    const pendingWrites: (() => void)[] = [];
+    disk.onOperation = ({ name, bytes }) =>
+      name === "write" && bytes!.length > 1000
+        ? new Promise((resolve) => pendingWrites.push(resolve))
+        : undefined;
+    let [serializedBytes, isCanceled, isClosed] = [0, false, false];
+    disk.faultInjector = ({ name }) => {
+      isClosed ||= name === "close";
+      return null;
+    };
+    const waitForNextSlice = async (bytes: number): Promise<number> => {
+      serializedBytes = bytes;
+      if (isCanceled) throw new Error("canceled");
+      return 1;
+    };
+    const result = writeSnapshot(
+      disk,
+      directory,
+      source,
+      uncompressedOptions,
+      waitForNextSlice,
+      createGzipDeflater,
+    ).catch((error: Error) => error.message);
+    await new Promise(setImmediate);
+    expect(serializedBytes / 2 ** 20).to.be.within(2, 4);
+    isCanceled = true;
+    pendingWrites[0]();
+    await new Promise(setImmediate);
+    expect({ writeCount: pendingWrites.length, isClosed }).to.deep.equal({ writeCount: 2, isClosed: false });
+    pendingWrites[1]();
+    expect(await result).to.equal("canceled");
+    expect(isClosed).to.equal(true);
+  });
+
   it("leaves no file under the final name when a write fails", async () => {
     const disk = await createEmptyDisk();
     const sink = await loadSnapshot(getGoldenDiskPath("all_txns/data/version-2/snapshot.0"));
