@@ -1,12 +1,12 @@
-import fs from "node:fs";
 import { mkdtemp, rename, rm, writeFile } from "node:fs/promises";
-import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { startServer, type Log, type StartedServer, type StartOptions } from "../../src/index.ts";
+import { BuiltinStubs } from "../harness/builtinStubs.ts";
 import { hasFeature } from "../harness/platform.ts";
 import { encodeCreateBody, encodeString, RawClient } from "../harness/rawClient.ts";
+import { stubSyncs } from "../harness/syncStub.ts";
 
 const createOpCode = 1;
 const existsOpCode = 3;
@@ -174,12 +174,9 @@ describe("an embedded server with a failing disk", () => {
   it("exits with code 20 if the disk fails during shutdown", async () => {
     const server = await start({ dataDir });
     const client = await openSession(server);
-    const { fdatasync } = fs;
+    const stubs = new BuiltinStubs();
     const syncStartedPromise = new Promise<() => void>((resolve) => {
-      fs.fdatasync = Object.assign((_fd: number, done: fs.NoParamCallback): void => {
-        resolve(() => done(new Error("EIO: i/o error")));
-      }, fdatasync);
-      syncBuiltinESMExports();
+      stubSyncs(stubs, (_, fail) => resolve(() => fail(new Error("EIO: i/o error"))));
     });
     try {
       client.send(1, createOpCode, encodeCreate("/lost"));
@@ -188,8 +185,7 @@ describe("an embedded server with a failing disk", () => {
       failSync();
       await stopPromise;
     } finally {
-      fs.fdatasync = fdatasync;
-      syncBuiltinESMExports();
+      stubs.restore();
     }
     expect(await server.closed).to.deep.equal({ exitCode: 20 });
     expect(await client.next(), "nothing was acknowledged").to.equal(null);

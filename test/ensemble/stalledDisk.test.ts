@@ -4,6 +4,7 @@ import { expect } from "chai";
 import { BuiltinStubs } from "../harness/builtinStubs.ts";
 import { createWaiter } from "../harness/poll.ts";
 import { RawClient } from "../harness/rawClient.ts";
+import { stubSyncs } from "../harness/syncStub.ts";
 import { TestEnsemble } from "./testEnsemble.ts";
 
 const waitFor = createWaiter({ timeoutMs: 20_000, intervalMs: 5 });
@@ -52,11 +53,12 @@ for (const size of [1, 2])
       expect([...blockingCalls]).to.deep.equal([]);
     });
 
-    for (const name of ["write", "fdatasync"])
-      it(`does not delay reads while ${name}() hangs`, async () => {
+    for (const name of ["write", "sync"])
+      it(`does not delay reads while a ${name} hangs`, async () => {
         const readers = await Promise.all(ensemble.members.map(({ port }) => RawClient.openSession(port)));
         const stalledCalls: (() => unknown)[] = [];
-        stubs.wrap(fs, name, (original, args) => stalledCalls.push(() => original(...args)));
+        if (name === "sync") stubSyncs(stubs, (sync) => void stalledCalls.push(sync));
+        else stubs.wrap(fs, name, (original, args) => stalledCalls.push(() => original(...args)));
         const createPromise = writer.create(`/${name}`);
         try {
           await waitFor("every disk to stall", () => stalledCalls.length >= size);

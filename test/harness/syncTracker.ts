@@ -2,6 +2,7 @@ import fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { BuiltinStubs } from "./builtinStubs.ts";
+import { hasSyncFlag } from "./syncStub.ts";
 
 /** Returns a file's content, or the names and inodes in a directory. */
 function readState(path: string): string {
@@ -57,6 +58,19 @@ export class SyncTracker {
         this.#sync(Number(fd)).then(() => done(null), done);
       });
     }
+    this.#stubs.wrap(fs, "write", (original, args) => {
+      if (!hasSyncFlag(Number(args[0]))) return original(...args);
+      const [fd, bytes, offset, length, position, done] = args as [
+        number,
+        Uint8Array,
+        number,
+        number,
+        number,
+        (error: unknown, count?: number) => void,
+      ];
+      fs.writeSync(fd, bytes, offset, length, position);
+      return this.#sync(fd, [position, position + length]).then(() => done(null, length), done);
+    });
     for (const [owner, name] of [
       [fs, "renameSync"],
       [fs.promises, "rename"],
@@ -82,20 +96,27 @@ export class SyncTracker {
       .map((path) => relative(this.#root, path) || ".");
   }
 
-  async #sync(fd: number): Promise<void> {
-    const complete = this.#beginSync(fd);
+  /** @param range The only bytes that are synced, for a write with O_DSYNC. */
+  async #sync(fd: number, range?: readonly [number, number]): Promise<void> {
+    const complete = this.#beginSync(fd, range);
     await new Promise(setImmediate);
     complete();
   }
 
-  #beginSync(fd: number): () => void {
+  #beginSync(fd: number, range?: readonly [number, number]): () => void {
     const { ino } = fs.fstatSync(fd, { bigint: true });
     const path = listTree(this.#root).find((candidate) => getInode(candidate) === ino);
     const state = path === undefined ? "" : readState(path);
     return () => {
       if (++this.syncCount === this.failingSyncNumber)
         throw Object.assign(new Error("EIO: i/o error"), { code: "EIO" });
-      this.#syncedStateByInode.set(ino, state);
+      const synced = this.#syncedStateByInode.get(ino) ?? "";
+      this.#syncedStateByInode.set(
+        ino,
+        range === undefined
+          ? state
+          : synced.slice(0, range[0]).padEnd(range[0], "\0") + state.slice(...range) + synced.slice(range[1]),
+      );
     };
   }
 }

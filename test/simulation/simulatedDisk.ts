@@ -23,6 +23,8 @@ interface UnsyncedChange {
   readonly sectorChange: FileChange;
   readonly previousLength: number;
   readonly overwrittenBytes: Uint8Array;
+  /** The exact change, if it was synced on its own while an earlier change was not durable yet. */
+  readonly durableChange?: FileChange;
 }
 
 /** A file's current content (as in the page cache), plus the changes that are not yet durable. */
@@ -58,7 +60,8 @@ class Inode {
   /** The content before the first byte that a power loss could change. */
   get durablePrefix(): Uint8Array {
     let length = this.#length;
-    for (const { startOffset } of this.#unsyncedChanges) length = Math.min(length, startOffset);
+    for (const { startOffset, durableChange } of this.#unsyncedChanges)
+      if (durableChange === undefined) length = Math.min(length, startOffset);
     return this.#buffer.subarray(0, length);
   }
 
@@ -67,6 +70,8 @@ class Inode {
     const image = new Inode(this.content.slice());
     for (const { startOffset, previousLength, overwrittenBytes } of this.#unsyncedChanges.toReversed())
       image.#undo(startOffset, previousLength, overwrittenBytes);
+    for (const { durableChange } of this.#unsyncedChanges)
+      if (durableChange !== undefined) image.#apply(durableChange);
     return image;
   }
 
@@ -100,6 +105,15 @@ class Inode {
   sync(count = this.changeCount): void {
     const syncedCount = this.changeCount - this.#unsyncedChanges.length;
     this.#unsyncedChanges.splice(0, Math.max(0, count - syncedCount));
+    while (this.#unsyncedChanges.at(0)?.durableChange !== undefined) this.#unsyncedChanges.shift();
+  }
+
+  /** Marks only one write as durable, as O_DSYNC does. `count` is the `changeCount` after that write. */
+  syncWrite(count: number, position: number, bytes: Uint8Array): void {
+    const index = this.#unsyncedChanges.length - 1 - (this.changeCount - count);
+    if (index <= 0) return this.sync(count);
+    const durableChange = { kind: "write", position, bytes: bytes.slice() } as const;
+    this.#unsyncedChanges[index] = { ...this.#unsyncedChanges[index], durableChange };
   }
 
   /** Returns an exact copy for use on another disk. */
@@ -117,8 +131,8 @@ class Inode {
   createCrashImage(random: SeededRandom): Inode {
     if (this.#unsyncedChanges.length === 0) return this.copy();
     const image = this.revert();
-    for (const { sectorChange } of this.#unsyncedChanges) {
-      const outcome = random.nextInt(4);
+    for (const { sectorChange, durableChange } of this.#unsyncedChanges) {
+      const outcome = durableChange === undefined ? random.nextInt(4) : 1;
       if (outcome === 0) continue;
       const survivingChanges =
         sectorChange.kind === "truncate" || outcome === 1
@@ -210,6 +224,8 @@ export class SimulatedDisk implements FileSystem {
   canRenameAcrossDirectories = true;
   /** The value that file handles report as `isSlow`. */
   isSlow = false;
+  /** Whether the files that are opened from now on have `writeAndSync`, as on Linux. */
+  canWriteAndSync = true;
   #directories = new Map<string, Directory>();
 
   /**
@@ -423,6 +439,8 @@ export class SimulatedDisk implements FileSystem {
 }
 
 class SimulatedFile implements FileHandle {
+  /** Consists of the operations "write" and "datasync", so that a fault can strike either half. */
+  readonly writeAndSync: FileHandle["writeAndSync"];
   readonly #inode: Inode;
   readonly #path: string;
   readonly #runOperation: (operation: DiskOperation) => Promise<void>;
@@ -440,6 +458,13 @@ class SimulatedFile implements FileHandle {
     this.#inode = inode;
     this.#path = path;
     this.#runOperation = runOperation;
+    if (!disk.canWriteAndSync) return;
+    this.writeAndSync = (bytes, position, done) =>
+      this.write(bytes, position, (error) => {
+        const { changeCount } = inode;
+        if (error === null) this.#sync(() => inode.syncWrite(changeCount, position, bytes), done);
+        else done(error);
+      });
   }
 
   async read(target: Uint8Array, length: number, position: number): Promise<number> {
@@ -469,14 +494,18 @@ class SimulatedFile implements FileHandle {
   }
 
   datasync(done: (error: Error | null) => void): void {
-    if (this.#isSyncing) throw new Error(`concurrent syncs on the same file handle of ${this.#path}`);
-    this.#isSyncing = true;
     // The sync covers only the changes made before it started.
     const { changeCount } = this.#inode;
+    this.#sync(() => this.#inode.sync(changeCount), done);
+  }
+
+  #sync(makeDurable: () => void, done: (error: Error | null) => void): void {
+    if (this.#isSyncing) throw new Error(`concurrent syncs on the same file handle of ${this.#path}`);
+    this.#isSyncing = true;
     this.#runOperation({ name: "datasync", path: this.#path }).then(
       () => {
         this.#isSyncing = false;
-        if (!this.#disk.shouldIgnoreSyncs) this.#inode.sync(changeCount);
+        if (!this.#disk.shouldIgnoreSyncs) makeDurable();
         done(null);
       },
       (error: Error) => {

@@ -157,6 +157,12 @@ export const injectedBugs: Readonly<Record<string, InjectedBug>> = {
     failingColumns: ["register", "counter", "sequence", "transfers"],
     inject: ({ members }) => members.forEach(({ disk }) => disk.set("ignoresDirectorySyncs", 1)),
   },
+  noSyncFlag: {
+    fault: "powerCut",
+    failingColumns: ["register", "counter", "sequence", "transfers"],
+    settings: { snapCount: "100000" },
+    inject: ({ members }) => members.forEach(({ disk }) => disk.set("ignoresSyncFlag", 1)),
+  },
   noSync: {
     fault: "powerCut",
     failingColumns: ["register", "counter", "sequence", "transfers"],

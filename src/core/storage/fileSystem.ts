@@ -20,6 +20,12 @@ export interface FileHandle extends ReadableFile {
    * callback is running.
    */
   datasync(done: (error: Error | null) => void): void;
+  /**
+   * Writes all of `bytes` and syncs them in one operation. Unlike `datasync`, it syncs no other changes to the
+   * file. Undefined if the file does not support this.
+   */
+  readonly writeAndSync?:
+    ((bytes: Uint8Array, position: number, done: (error: Error | null) => void) => void) | undefined;
   /** True if the disk is slow enough that syncs should overlap, each on its own file handle. */
   readonly isSlow: boolean;
   truncate(length: number): Promise<void>;

@@ -119,7 +119,7 @@ class WriteSlot {
   file: FileHandle | null = null;
   /** The block being written. Empty while `state` is "free". */
   block = new LogBlock(true);
-  state: "free" | "writing" | "syncing" | "synced" = "free";
+  state: "free" | "writing" | "syncing" | "synced" | "failed" = "free";
   /** Completion callbacks, created once per slot so that the hot path does not allocate. */
   readonly onWritten: (error: Error | null) => void;
   readonly onZeroed: () => void;
@@ -230,11 +230,12 @@ const maxInFlightWrites = 3;
 
 /**
  * Writes the transaction log with group commit: transactions accumulate in a block while the previous block
- * is being written. Each block costs one write and one fdatasync, plus an occasional write to prefill zeros.
- * No promise or closure is allocated per transaction or block. After a new file is created, its directory is
- * synced before anything in the file is considered durable.
+ * is being written. A block is written and synced in one operation if the file supports that. A block that
+ * starts a file, extends it or prefills zeros takes separate operations, which share one sync. No promise or
+ * closure is allocated per transaction or block. After a new file is created, its directory is synced before
+ * anything in the file is considered durable.
  *
- *     append append append | flush -> write + fdatasync -> onSynced | the next block starts immediately
+ *     append append append | flush -> write + sync -> onSynced | the next block starts immediately
  *
  * On a slow disk, subsequent blocks are written while the first is still syncing, so that no client waits for
  * two syncs. Each in-flight block uses a separate file handle because a write failure is reported only once
@@ -463,7 +464,8 @@ export class LogWriter {
     }
   }
 
-  #write({ block, onWritten }: WriteSlot, file: FileHandle): void {
+  #write(slot: WriteSlot, file: FileHandle): void {
+    const { block, onWritten } = slot;
     const position = Math.max(this.#position, logHeaderBytes);
     const size = computePaddedSize(position, this.#fileSize, this.#options.preAllocBytes);
     const growthBytes = Math.max(size, this.#position + block.length) - this.#reportedSize;
@@ -486,7 +488,20 @@ export class LogWriter {
       );
       return;
     }
-    file.write(block.bytes, this.#position, onWritten);
+    const start = this.#position;
+    const end = start + block.length;
+    // The header must be in the file before another block can overtake it.
+    if (
+      file.writeAndSync === undefined ||
+      !this.#options.forceSync ||
+      start === 0 ||
+      this.#shouldPrefill(block, end)
+    )
+      return file.write(block.bytes, start, onWritten);
+    this.#position = end;
+    slot.state = "syncing";
+    file.writeAndSync(block.bytes, start, slot.onSynced);
+    if (this.#isFlushRequested) this.flush();
   }
 
   #onWritten(slot: WriteSlot, error: Error | null): void {
@@ -529,9 +544,9 @@ export class LogWriter {
   }
 
   #onSynced(slot: WriteSlot, error: Error | null): void {
-    if (error !== null) return this.#fail(error);
     assert(slot.state === "syncing", "sync completed for a block that was not being synced");
-    slot.state = "synced";
+    slot.state = error === null ? "synced" : "failed";
+    if (error !== null) this.#fail(error);
     // Avoid reentrancy: a sync that completes inside a listener callback is reported after that callback
     // returns.
     if (this.#isNotifyingListener) return;
@@ -539,7 +554,7 @@ export class LogWriter {
     while (!this.#hasFailed && this.#inFlightSlots.length > 0 && this.#inFlightSlots[0].state === "synced")
       this.#completeOldestWrite();
     this.#isNotifyingListener = false;
-    if (this.#inFlightSlots.length === 0) this.#notifyIdle();
+    if (this.#hasFailed || this.#inFlightSlots.length === 0) this.#notifyIdle();
   }
 
   #completeOldestWrite(): void {
@@ -580,6 +595,9 @@ export class LogWriter {
    * later sync writes to disk. The next startup would load that data and acknowledge it as durable.
    */
   async #truncateAndClose(): Promise<void> {
+    // The data of a pending `writeAndSync` could otherwise reach the file after the truncation.
+    while (this.#inFlightSlots.some(({ state }) => state === "syncing"))
+      await new Promise<void>((resolve) => (this.#onIdle = resolve));
     try {
       await this.#slots[0].file?.truncate(this.#syncedEndOffset);
     } finally {

@@ -32,7 +32,7 @@ export function recordSyncDuration(
 }
 
 /**
- * Wraps a file system to time each datasync of a transaction log. `onSync` receives the duration in ms,
+ * Wraps a file system to time each sync of a transaction log. `onSync` receives the duration in ms,
  * excluding scheduling delay. `openLogs` tracks the pending syncs.
  */
 export function createTimedFileSystem(
@@ -56,6 +56,7 @@ export function createTimedFileSystem(
 class TimedLogFile implements FileHandle, OpenLog {
   isSyncing = false;
   syncStartedMs = 0;
+  readonly writeAndSync: FileHandle["writeAndSync"];
   readonly #file: FileHandle;
   readonly #onSync: (elapsedMs: number) => void;
   readonly #openLogs: OpenLogs;
@@ -74,6 +75,19 @@ class TimedLogFile implements FileHandle, OpenLog {
     this.#onSync = onSync;
     this.#openLogs = openLogs;
     this.#delayEstimator = delayEstimator;
+    const { writeAndSync } = file;
+    this.writeAndSync =
+      writeAndSync &&
+      ((bytes, position, callback) => {
+        this.#beginSync(callback);
+        writeAndSync(bytes, position, this.#onSynced);
+      });
+  }
+
+  #beginSync(callback: (error: Error | null) => void): void {
+    this.syncStartedMs = monotonicMs();
+    this.isSyncing = true;
+    this.#syncCallback = callback;
   }
 
   /** Handles sync completion. Defined as a field to avoid allocating a closure for each sync. */
@@ -105,9 +119,7 @@ class TimedLogFile implements FileHandle, OpenLog {
   };
 
   datasync(callback: (error: Error | null) => void): void {
-    this.syncStartedMs = monotonicMs();
-    this.isSyncing = true;
-    this.#syncCallback = callback;
+    this.#beginSync(callback);
     this.#file.datasync(this.#onSynced);
   }
 

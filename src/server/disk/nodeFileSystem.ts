@@ -1,18 +1,13 @@
-import { close, fdatasync, fstat, ftruncate, read, stat as statWithCallback, write } from "node:fs";
+import { stat as statWithCallback } from "node:fs";
 import { lstat, mkdir, readdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { isDataFile, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
-import {
-  hasErrorCode,
-  type DirectoryEntry,
-  type FileHandle,
-  type FileSystem,
-} from "../../core/storage/fileSystem.ts";
+import { hasErrorCode, type DirectoryEntry, type FileSystem } from "../../core/storage/fileSystem.ts";
 import { fsyncDirectory, type WarningHandler } from "../../node/durableWrites.ts";
-import { monotonicMs } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { NodeFileHandle, reopenForSyncedWrites } from "./nodeFileHandle.ts";
 import { createFileOps } from "./platformFileOps.ts";
 
 interface NamedEntry {
@@ -133,17 +128,6 @@ async function statEntry(
   }
 }
 
-const closeFd = promisify(close);
-
-/**
- * A descriptor number that is never in use, so that operations after `close` fail with EBADF. The original
- * number may already have been reused for another file.
- */
-const closedFd = 2 ** 31 - 1;
-const truncateFd = promisify(ftruncate);
-const statFd = promisify(fstat);
-const readFd = promisify(read);
-
 const { open, rename, unlink } = createFileOps();
 
 /** The `FileSystem` implementation backed by `node:fs`. */
@@ -165,7 +149,8 @@ export function createFileSystem(warn?: WarningHandler): FileSystem {
       if (isLog && mode === "r" && (await stat(path).catch(() => null))?.isDirectory() === true)
         throw createMissingTargetError(path);
       try {
-        return new NodeFileHandle(await open(path, mode, onRetry));
+        const fd = await open(path, mode, onRetry);
+        return new NodeFileHandle(fd, isLog && mode !== "r" ? await reopenForSyncedWrites(fd) : null);
       } catch (error) {
         throw await explainOpenError(path, error);
       }
@@ -224,94 +209,4 @@ async function isMissing(path: string): Promise<boolean> {
 async function checkIsDirectory(path: string, mkdirError: unknown): Promise<void> {
   const stats = await stat(path).catch(() => null);
   if (stats?.isDirectory() !== true) throw mkdirError;
-}
-
-/** A disk whose last sync took longer than this is slow enough for syncs to overlap. */
-const maxFastSyncMs = 1;
-
-/** All I/O runs on the thread pool, so that a stalled disk never blocks pings, reconnects or monitoring. */
-class NodeFileHandle implements FileHandle {
-  #fd: number;
-  #syncStartedMs = 0;
-  /** Duration of the last sync. */
-  #lastSyncMs = Infinity;
-  #syncCallback: (error: Error | null) => void = () => undefined;
-  #writeBuffer: Uint8Array = new Uint8Array(0);
-  #bytesWritten = 0;
-  #writePosition = 0;
-  #writeCallback: (error: Error | null) => void = () => undefined;
-
-  constructor(fd: number) {
-    this.#fd = fd;
-  }
-
-  async read(target: Uint8Array, length: number, position: number): Promise<number> {
-    let totalBytesRead = 0;
-    while (totalBytesRead < length) {
-      const { bytesRead } = await readFd(
-        this.#fd,
-        target,
-        totalBytesRead,
-        length - totalBytesRead,
-        position + totalBytesRead,
-      );
-      if (bytesRead === 0) break;
-      totalBytesRead += bytesRead;
-    }
-    return totalBytesRead;
-  }
-
-  /** Writes bytes; the previous write must be complete. */
-  write(bytes: Uint8Array, position: number, callback: (error: Error | null) => void): void {
-    this.#writeBuffer = bytes;
-    this.#bytesWritten = 0;
-    this.#writePosition = position;
-    this.#writeCallback = callback;
-    write(this.#fd, bytes, 0, bytes.length, position, this.#onWritten);
-  }
-
-  /** Continues after a partial write. On a nearly full disk, writing the remainder surfaces the error. */
-  readonly #onWritten = (error: NodeJS.ErrnoException | null, bytesWritten: number): void => {
-    if (error !== null) return this.#writeCallback(error);
-    this.#bytesWritten += bytesWritten;
-    if (this.#bytesWritten >= this.#writeBuffer.length) return this.#writeCallback(null);
-    const remainingBytes = this.#writeBuffer.length - this.#bytesWritten;
-    write(
-      this.#fd,
-      this.#writeBuffer,
-      this.#bytesWritten,
-      remainingBytes,
-      this.#writePosition + this.#bytesWritten,
-      this.#onWritten,
-    );
-  };
-
-  datasync(callback: (error: Error | null) => void): void {
-    this.#syncCallback = callback;
-    this.#syncStartedMs = monotonicMs();
-    fdatasync(this.#fd, this.#onSynced);
-  }
-
-  get isSlow(): boolean {
-    return this.#lastSyncMs > maxFastSyncMs && this.#lastSyncMs !== Infinity;
-  }
-
-  readonly #onSynced = (error: Error | null): void => {
-    this.#lastSyncMs = monotonicMs() - this.#syncStartedMs;
-    this.#syncCallback(error);
-  };
-
-  async truncate(length: number): Promise<void> {
-    await truncateFd(this.#fd, length);
-  }
-
-  async size(): Promise<number> {
-    return (await statFd(this.#fd)).size;
-  }
-
-  async close(): Promise<void> {
-    const fd = this.#fd;
-    this.#fd = closedFd;
-    await closeFd(fd);
-  }
 }

@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { basename } from "node:path";
 import { slowDiskDelayMs } from "../../console/messages/faults.ts";
 import { parseLogName } from "../../core/storage/fileNames.ts";
-import type { FileSystem } from "../../core/storage/fileSystem.ts";
+import type { FileHandle, FileSystem } from "../../core/storage/fileSystem.ts";
 import { setTimeout } from "../../node/realTime.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import * as durable from "../../server/disk/diskBackend.ts";
@@ -96,15 +96,19 @@ function blockUntilResumed(): void {
 
 /** Wraps a file system so that transaction log syncs complete with a delay while `isSlow` returns true. */
 function withSlowSync(fileSystem: FileSystem, isSlow: () => boolean): FileSystem {
+  const delayIfSlow = (done: (error: Error | null) => void): typeof done =>
+    isSlow() ? (error) => setTimeout(() => done(error), slowDiskDelayMs) : done;
   return {
     ...fileSystem,
     async open(path, mode) {
       const file = await fileSystem.open(path, mode);
       if (parseLogName(basename(path)) === null) return file;
-      const originalDatasync = file.datasync.bind(file);
-      file.datasync = (done) =>
-        originalDatasync(isSlow() ? (error) => setTimeout(() => done(error), slowDiskDelayMs) : done);
-      return file;
+      const [datasync, { writeAndSync }] = [file.datasync.bind(file), file];
+      return Object.assign(file, {
+        datasync: (done) => datasync(delayIfSlow(done)),
+        writeAndSync:
+          writeAndSync && ((bytes, position, done) => writeAndSync(bytes, position, delayIfSlow(done))),
+      } satisfies Partial<FileHandle>);
     },
   };
 }

@@ -14,6 +14,7 @@ const controlFields = [
   "slowedCount",
   "stuckCount",
   "failedCount",
+  "ignoresSyncFlag",
 ] as const;
 type ControlField = (typeof controlFields)[number];
 

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +21,7 @@
 
 struct control {
   int32_t syncDelayMs, isStuck, isFailing, keepsSynced, ignoresDirectorySyncs, clockOffsetSeconds;
-  int32_t slowedCount, stuckCount, failedCount;
+  int32_t slowedCount, stuckCount, failedCount, ignoresSyncFlag;
 };
 
 static struct control defaultControl;
@@ -86,7 +87,21 @@ static void saveSyncedCopy(int fd) {
   pthread_mutex_unlock(&copyMutex);
 }
 
-static int syncFile(long syscallNumber, int fd) {
+// Adds one write to the saved copy of its file. A write with O_DSYNC makes nothing else durable.
+static void saveSyncedWrite(int fd, const void *bytes, ssize_t count, off_t offset) {
+  char savedPath[PATH_MAX];
+  struct stat status;
+  if (fstat(fd, &status) != 0) return;
+  snprintf(savedPath, sizeof savedPath, "%s/%llu", diskDir, (unsigned long long)status.st_ino);
+  pthread_mutex_lock(&copyMutex);
+  int targetFd = open(savedPath, O_WRONLY | O_CREAT, 0600);
+  require(syscall(SYS_pwrite64, targetFd, bytes, count, offset) == count, "preload: cannot save a synced write");
+  close(targetFd);
+  pthread_mutex_unlock(&copyMutex);
+}
+
+// Delays a sync. Returns false, with errno set, if the sync must fail.
+static int applySyncFaults(void) {
   if (control->syncDelayMs > 0) {
     usleep(control->syncDelayMs * 1000);
     __sync_fetch_and_add(&control->slowedCount, 1);
@@ -96,14 +111,37 @@ static int syncFile(long syscallNumber, int fd) {
   if (control->isFailing) {
     __sync_fetch_and_add(&control->failedCount, 1);
     errno = EIO;
-    return -1;
+    return 0;
   }
+  return 1;
+}
+
+static int syncFile(long syscallNumber, int fd) {
+  if (!applySyncFaults()) return -1;
   if (control->keepsSynced) saveSyncedCopy(fd);
   return syscall(syscallNumber, fd);
 }
 
 int fsync(int fd) { return syncFile(SYS_fsync, fd); }
 int fdatasync(int fd) { return syncFile(SYS_fdatasync, fd); }
+
+// With O_DSYNC, the kernel copies the data to the page cache, and then syncs it.
+ssize_t pwrite64(int fd, const void *bytes, size_t length, off64_t offset) {
+  ssize_t count = syscall(SYS_pwrite64, fd, bytes, length, offset);
+  if (count <= 0 || (fcntl(fd, F_GETFL) & O_DSYNC) == 0) return count;
+  if (!applySyncFaults()) return -1;
+  if (control->keepsSynced) saveSyncedWrite(fd, bytes, count, offset);
+  return count;
+}
+
+// Ignoring the flag simulates a server that takes an ordinary write for a synced one.
+int open64(const char *path, int flags, ...) {
+  va_list args;
+  va_start(args, flags);
+  int mode = va_arg(args, int);
+  va_end(args);
+  return syscall(SYS_openat, AT_FDCWD, path, control->ignoresSyncFlag ? flags & ~O_DSYNC : flags, mode);
+}
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
   // Other libraries' constructors may call this function before `mapControl` has run.

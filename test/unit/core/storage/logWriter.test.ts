@@ -137,6 +137,36 @@ describe("LogWriter", () => {
     expect(await readZxids(disk, "log.1")).to.deep.equal([1n, 2n, 3n, 4n, 5n]);
   });
 
+  for (const forceSync of [true, false])
+    it(`${forceSync ? "uses" : "avoids"} writeAndSync with forceSync=${forceSync ? "yes" : "no"}`, async () => {
+      const { writer, disk, syncedZxids } = await createFixture({
+        preAllocBytes: 4 * 1024 * 1024,
+        forceSync,
+      });
+      const open = disk.open.bind(disk);
+      const combinedZxids: bigint[] = [];
+      let zxid = 1n;
+      disk.open = async (path, mode) => {
+        const file = await open(path, mode);
+        const { writeAndSync } = file;
+        return Object.assign(file, {
+          writeAndSync: (...args: Parameters<NonNullable<typeof writeAndSync>>) => {
+            combinedZxids.push(zxid);
+            writeAndSync?.(...args);
+          },
+        });
+      };
+      // The first block starts the file, and the fourth is followed by zeros.
+      for (; zxid <= 5n; zxid++) {
+        appendTxn(writer, zxid, createBody(zxid, zxid === 3n ? 300_000 : 40));
+        writer.flush();
+        await settle();
+        if (forceSync) expect(disk.hasUnsyncedData(`${directory}/log.1`)).to.equal(false);
+      }
+      expect(combinedZxids).to.deep.equal(forceSync ? [2n, 3n, 5n] : []);
+      expect(syncedZxids).to.deep.equal([1n, 2n, 3n, 4n, 5n]);
+    });
+
   it("keeps writing transactions if zero-filling fails with ENOSPC", async () => {
     const { writer, syncedZxids, fatalErrors, disk } = await createFixture({ preAllocBytes: 65536 });
     let writeCount = 0;
@@ -262,8 +292,12 @@ describe("LogWriter", () => {
       readonly pendingSyncs: (() => void)[];
     }
 
-    async function createSlowFixture(overrides: Partial<LogWriterOptions> = {}): Promise<SlowFixture> {
+    async function createSlowFixture(
+      overrides: Partial<LogWriterOptions> = {},
+      canWriteAndSync = true,
+    ): Promise<SlowFixture> {
       const fixture = await createFixture(overrides);
+      fixture.disk.canWriteAndSync = canWriteAndSync;
       let zxid = 0n;
       const write = async (count: number): Promise<void> => {
         for (let i = 0; i < count; i++) appendTxn(fixture.writer, ++zxid, createBody(zxid));
@@ -292,27 +326,31 @@ describe("LogWriter", () => {
       return { ...fixture, write, pendingSyncs };
     }
 
-    it("syncs up to three blocks concurrently but calls onSynced in order", async () => {
-      const { writer, disk, syncedZxids, pendingSyncs, write } = await createSlowFixture();
-      await write(1);
-      await write(2);
-      await write(3);
-      await write(4);
-      expect(pendingSyncs).to.have.length(3);
-      expect(writer.pendingCount).to.equal(10);
-      pendingSyncs[1]();
-      await settle();
-      expect(syncedZxids, "the oldest block is not yet durable").to.deep.equal([]);
-      pendingSyncs[0]();
-      await settle();
-      expect(syncedZxids).to.deep.equal([4n, 6n]);
-      expect(pendingSyncs).to.have.length(4);
-      pendingSyncs[3]();
-      pendingSyncs[2]();
-      await writer.close();
-      expect(syncedZxids).to.deep.equal([4n, 6n, 9n, 13n]);
-      expect(await readZxids(disk, "log.1")).to.have.length(13);
-    });
+    for (const canWriteAndSync of [true, false])
+      it(`syncs up to three blocks concurrently but calls onSynced in order, ${canWriteAndSync ? "with" : "without"} writeAndSync`, async () => {
+        const { writer, disk, syncedZxids, pendingSyncs, write } = await createSlowFixture(
+          {},
+          canWriteAndSync,
+        );
+        await write(1);
+        await write(2);
+        await write(3);
+        await write(4);
+        expect(pendingSyncs).to.have.length(3);
+        expect(writer.pendingCount).to.equal(10);
+        pendingSyncs[1]();
+        await settle();
+        expect(syncedZxids, "the oldest block is not yet durable").to.deep.equal([]);
+        pendingSyncs[0]();
+        await settle();
+        expect(syncedZxids).to.deep.equal([4n, 6n]);
+        expect(pendingSyncs).to.have.length(4);
+        pendingSyncs[3]();
+        pendingSyncs[2]();
+        await writer.close();
+        expect(syncedZxids).to.deep.equal([4n, 6n, 9n, 13n]);
+        expect(await readZxids(disk, "log.1")).to.have.length(13);
+      });
 
     it("acknowledges nothing if an earlier sync fails after a later sync succeeds", async () => {
       const { disk, syncedZxids, fatalErrors, pendingSyncs, write } = await createSlowFixture();
@@ -325,6 +363,25 @@ describe("LogWriter", () => {
       await settle();
       expect(syncedZxids).to.deep.equal([]);
       expect(fatalErrors).to.have.length(1);
+    });
+
+    it("removes a block whose write lands after a later block has failed", async () => {
+      const { writer, disk, fatalErrors, write } = await createSlowFixture();
+      const pendingWrites: (() => void)[] = [];
+      disk.onOperation = ({ name }) =>
+        name === "write" ? new Promise((resolve) => pendingWrites.push(resolve)) : undefined;
+      disk.faultInjector = ({ name, path }) => (name === "datasync" ? createDiskError("EIO", path) : null);
+      await write(1);
+      await write(1);
+      pendingWrites[1]();
+      await settle();
+      expect(fatalErrors).to.have.length(1);
+      const closed = writer.close();
+      await settle();
+      pendingWrites[0]();
+      await closed;
+      await settle();
+      expect(await readZxids(disk, "log.1")).to.deep.equal([1n, 2n, 3n]);
     });
 
     it("keeps at most 1000 transactions in flight across all blocks", async () => {

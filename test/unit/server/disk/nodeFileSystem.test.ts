@@ -1,4 +1,4 @@
-import {
+import fs, {
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -9,10 +9,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { expect } from "chai";
 import { datasync, type FileHandle } from "../../../../src/core/storage/fileSystem.ts";
 import { nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
+import { BuiltinStubs } from "../../../harness/builtinStubs.ts";
 import { skipUnless } from "../../../harness/platform.ts";
+import { stubSyncs } from "../../../harness/syncStub.ts";
 
 function write(file: FileHandle, text: string, position: number): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -51,6 +54,53 @@ describe("nodeFileSystem", () => {
     await file.close();
     for (const call of [() => write(file, "x", 0), () => datasync(file)])
       expect(await call().catch((reason: unknown) => reason)).to.have.property("code", "EBADF");
+  });
+
+  describe("writeAndSync", () => {
+    const stubs = new BuiltinStubs();
+    const stubFileSystemType = (type: number): void =>
+      stubs.wrap(fs, "statfs", (_, [, done]) => (done as (...args: unknown[]) => void)(null, { type }));
+    const countDescriptors = (): number =>
+      fs.readdirSync("/proc/self/fd").filter((fd) => {
+        const link = `/proc/self/fd/${fd}`;
+        return existsSync(link) && fs.readlinkSync(link).startsWith(fs.realpathSync(dir));
+      }).length;
+    beforeEach(function () {
+      skipUnless(this, "linux");
+    });
+    afterEach(() => stubs.restore());
+
+    it("writes a log with one synced write on ext4, and leaves no descriptor open", async () => {
+      stubFileSystemType(0xef53);
+      let syncCount = 0;
+      stubSyncs(stubs, (sync) => {
+        syncCount++;
+        sync();
+      });
+      const file = await nodeFileSystem.open(join(dir, "log.1"), "wx");
+      await write(file, "a", 0);
+      expect(syncCount).to.equal(0);
+      await promisify(file.writeAndSync!)(Buffer.from("b"), 1);
+      expect(syncCount).to.equal(1);
+      expect(countDescriptors()).to.equal(2);
+      await file.close();
+      expect(countDescriptors()).to.equal(0);
+      expect(readFileSync(join(dir, "log.1"), "utf8")).to.equal("ab");
+    });
+
+    it("is missing on FUSE, which may ignore O_DSYNC", async () => {
+      stubFileSystemType(0x65735546);
+      const file = await nodeFileSystem.open(join(dir, "log.1"), "wx");
+      await file.close();
+      expect(file.writeAndSync).to.equal(undefined);
+    });
+
+    it("is missing if /proc is not mounted", async () => {
+      stubs.wrap(fs, "statfs", (original, [, done]) => original(join(dir, "missing"), done));
+      const file = await nodeFileSystem.open(join(dir, "log.1"), "wx");
+      await file.close();
+      expect(file.writeAndSync).to.equal(undefined);
+    });
   });
 
   it("reports EBADF for a write to a read-only file", async function () {

@@ -1,7 +1,7 @@
-import fs from "node:fs";
 import { expect } from "chai";
 import { BuiltinStubs } from "../../../harness/builtinStubs.ts";
 import { RawClient } from "../../../harness/rawClient.ts";
+import { stubSyncs } from "../../../harness/syncStub.ts";
 import { AdminTestServer } from "../admin/adminServer.ts";
 
 const delayMs = 1200;
@@ -22,7 +22,7 @@ describe("the log messages about a slow write", function () {
   async function write(startSync: (sync: () => void) => void): Promise<string> {
     const client = await RawClient.openSession(server.port);
     const warningCount = server.warnings.length;
-    stubs.wrap(fs, "fdatasync", (original, args) => startSync(() => original(...args)));
+    stubSyncs(stubs, startSync);
     await client.create("/a");
     client.close();
     return server.warnings.slice(warningCount).join("\n");
