@@ -1,5 +1,5 @@
-// Measures this checkout beside ZooKeeper, and writes docs/benchmarks.md, its chart and the README's figures.
-// Linux only. See README.md in this directory.
+// Measures this checkout beside ZooKeeper, and writes docs/benchmarks.md, its chart, and the figures in the
+// README and the sizing guide. Linux only. See README.md in this directory.
 //
 //   npm run bench -- [--out DIR] [--fresh] [--smoke] [--render RESULTS_DIR]
 import { execFileSync } from "node:child_process";
@@ -8,7 +8,13 @@ import { loadavg } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { getLauncher, repoRoot } from "../compat/harness/paths.ts";
-import { renderPages, replacePerformanceSection, type Run } from "./report/pages.ts";
+import {
+  generatedSections,
+  renderPages,
+  replaceSection,
+  type PartlyGeneratedPage,
+  type Run,
+} from "./report/pages.ts";
 import { listSteps } from "./report/plan.ts";
 import { computeFingerprint, readSetup } from "./report/setup.ts";
 import { readStepResults, runStep, saveStepResults } from "./report/steps.ts";
@@ -16,14 +22,15 @@ import { readStepResults, runStep, saveStepResults } from "./report/steps.ts";
 const maxQuietLoad = 1;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
-const readReadme = (): string => readFileSync(join(repoRoot, "README.md"), "utf8");
+const readPage = (page: string): string => readFileSync(join(repoRoot, page), "utf8");
 const getMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Runs the steps that have no saved results, and returns the results directory. */
 async function measure(isSmoke: boolean, isFresh: boolean): Promise<string> {
   if (process.platform !== "linux") throw new Error("the benchmarks read /proc; run them on Linux");
   // Fail now rather than after the measurements.
-  replacePerformanceSection(readReadme(), "");
+  for (const page of Object.keys(generatedSections) as PartlyGeneratedPage[])
+    replaceSection(page, readPage(page), "");
   const setup = readSetup();
   const fingerprint = computeFingerprint(setup);
   const dir = join(repoRoot, ".cache/bench", `${isSmoke ? "smoke-" : ""}${fingerprint}`);
@@ -89,7 +96,7 @@ async function main(): Promise<void> {
   requireOutputDir(values.smoke);
   const run = readRun(values.render ?? (await measure(values.smoke, values.fresh)));
   requireOutputDir(run.isSmoke);
-  for (const [name, text] of Object.entries(renderPages(run, readReadme()))) {
+  for (const [name, text] of Object.entries(renderPages(run, readPage))) {
     const path = resolve(values.out ?? repoRoot, name);
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, text);

@@ -2,9 +2,9 @@
 // Reports the latency of sync, and of getData with zabra.linearizableReads enabled (ZooKeeper ignores this
 // setting).
 //
-//   npx tsx bench/sync.ts [--servers zabra,apache] [--count 20000] [--rounds 1]
+//   npx tsx bench/sync.ts [--servers zabra,apache] [--count 20000] [--rounds 1] [--warm-up 60]
 //
-// --count is the number of requests in the warm-up, and in all rounds together.
+// --count is the number of requests in all rounds together.
 import { parseArgs } from "node:util";
 import type { Member } from "../compat/harness/ensemble.ts";
 import { RawClient, requests, type RawRequest } from "../test/harness/rawClient.ts";
@@ -14,6 +14,7 @@ import { reportConditionsOnExit } from "./conditions.ts";
 import { recordSamples } from "./samples.ts";
 import { createBenchEnsemble } from "./servers.ts";
 import { median } from "./table.ts";
+import { getWarmUpSeconds } from "./warmUp.ts";
 
 reportConditionsOnExit();
 
@@ -21,12 +22,14 @@ const { values } = parseArgs({
   options: {
     servers: { type: "string", default: "zabra,apache" },
     rounds: { type: "string", default: "1" },
+    "warm-up": { type: "string" },
     count: { type: "string", default: "20000" },
   },
 });
 const requestCount = Number(values.count);
 const roundCount = Number(values.rounds);
 const serverNames = values.servers.split(",");
+const warmUpBatchSize = 1000;
 const roles = ["leader", "follower"];
 // Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
 process.env["APACHE_JVM"] ??= "-Xmx1g";
@@ -58,7 +61,11 @@ for (const name of serverNames) {
 }
 const results = new Comparison(serverNames);
 for (const [operation, request] of Object.entries({ sync: requests.sync(), get: requests.getData("/") })) {
-  for (const { targets } of candidates) await measureLatencies(targets, request, requestCount);
+  for (const { name, targets } of candidates) {
+    const warmUpSeconds = getWarmUpSeconds(name, "ensemble", operation === "sync", values["warm-up"]);
+    const endMs = performance.now() + warmUpSeconds * 1000;
+    while (performance.now() < endMs) await measureLatencies(targets, request, warmUpBatchSize);
+  }
   for (let round = 0; round < roundCount; round++)
     for (const { name, targets } of orderForRound(candidates, round))
       for (const [i, p50Ms] of (

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { metrics, type BenchmarkResults, type MetricName } from "../samples.ts";
 import { median } from "../table.ts";
+import { jvmWarmUpSeconds, nodeWarmUpSeconds } from "../warmUp.ts";
 import { renderChart, type ChartRow } from "./chart.ts";
 import {
   collectMeasurements,
@@ -22,24 +23,42 @@ export interface Run {
 const maxColumns = 120;
 const chartedSlowerCaseCount = 3;
 
-/** The figures of the README and the chart. */
-const headlines: readonly (readonly [selector: string, metric: MetricName, label: string, unit: string])[] = [
-  ["ordinary/get", "throughput", "Reads per second", ""],
-  ["ordinary/set", "throughput", "Updates per second", ""],
-  ["ordinary/set", "p99Ms", "p99 latency", " ms"],
-  ["ordinary/ensemble-create", "throughput", "Creates per second", ""],
-  ["operations/set-1x1-100B", "throughput", "Updates per second", ""],
-  ["million/loaded", "memoryMb", "Memory", " MB"],
-  ["start/empty", "durationMs", "Time to the first session", " ms"],
-  ["failover/stop", "gapMs", "Write gap", " ms"],
-  ["failover/kill", "gapMs", "Write gap", " ms"],
-  ["failover/freeze", "gapMs", "Write gap", " ms"],
+type Figure = readonly [selector: string, metric: MetricName, label: string, unit: string];
+
+/** The figures of the README. */
+const headlines: readonly Figure[] = [
+  ["ordinary/get", "throughput", "Reads per second, 1,000 clients", ""],
+  ["replicated/ensemble-sustained", "throughput", "Writes per second, three servers, 600 clients", ""],
+  ["million/loaded", "memoryMb", "Memory with a million znodes", " MB"],
+  ["start/empty", "durationMs", "Time to start", " ms"],
+  ["failover/kill", "gapMs", "Pause of the median client's writes if the leader is killed", " ms"],
 ];
 
-function listHeadlines(measurements: readonly Measurement[]): (ChartRow & { readonly unit: string })[] {
-  return headlines.map(([selector, metric, label, unit]) => {
+/** The chart adds the workloads that gain least from Zabra. */
+const chartedFigures: readonly Figure[] = [
+  ...headlines,
+  ["ordinary/set", "throughput", "Writes per second, one server, 1,000 clients", ""],
+  ["replicated/ensemble-single-follower", "throughput", "Writes per second, three servers, one client", ""],
+  ["tls/tls", "throughput", "Reads per second over TLS, 200 clients", ""],
+  ["ordinary/sessions", "throughput", "New sessions per second", ""],
+];
+
+/** The limits in the sizing guide. */
+const ceilings: Readonly<Record<string, string>> = {
+  "ordinary/get": "Reads",
+  "ordinary/set": "Writes",
+  "tls/tls": "Reads over TLS",
+  "ordinary/sessions": "New sessions",
+  "tls/tls-sessions": "New sessions over TLS",
+};
+
+function selectFigures(
+  figures: readonly Figure[],
+  measurements: readonly Measurement[],
+): (ChartRow & { readonly unit: string })[] {
+  return figures.map(([selector, metric, label, unit]) => {
     const [measurement] = selectMeasurements(measurements, selector, [metric]);
-    return { label: `${measurement.title}: ${lowerFirst(label)}`, measurement, unit };
+    return { label, measurement, unit };
   });
 }
 
@@ -48,24 +67,25 @@ function lowerFirst(text: string): string {
 }
 
 function renderHeadlineTable(measurements: readonly Measurement[]): string {
-  const medianRows = listHeadlines(measurements).map(({ label, measurement: { zabra, apache }, unit }) => [
-    label,
-    ...[zabra, apache].map((values) => `${formatValue(median(values))}${unit}`),
-  ]);
-  // A median would hide a failover that went wrong, so these rows are sums.
-  const sumRows = (["disconnects", "failedRequests"] as const).map((metric) => {
-    const faults = selectMeasurements(measurements, "failover", [metric]);
-    const rounds = (["zabra", "apache"] as const).map((server) => faults.flatMap((fault) => fault[server]));
-    return [
-      `${metrics[metric].title} in all ${rounds[0].length} failovers`,
-      ...rounds.map((counts) => counts.reduce((sum, count) => sum + count).toLocaleString("en")),
-    ];
+  const rows = selectFigures(headlines, measurements).map(
+    ({ label, measurement: { zabra, apache }, unit }) => [
+      label,
+      ...[zabra, apache].map((values) => `${formatValue(median(values))}${unit}`),
+    ],
+  );
+  return formatTable([["Measurement", "Zabra", "ZooKeeper"], ...rows], 1);
+}
+
+function renderCeilingTable(measurements: readonly Measurement[]): string {
+  const rows = Object.entries(ceilings).map(([selector, label]) => {
+    const [{ zabra }] = selectMeasurements(measurements, selector, ["throughput"]);
+    return [label, median(zabra).toLocaleString("en", { maximumSignificantDigits: 2 })];
   });
-  return formatTable([["Measurement", "Zabra", "ZooKeeper"], ...medianRows, ...sumRows], 1);
+  return formatTable([["Workload", "Limit per second"], ...rows], 1);
 }
 
 function renderHeadlineChart(measurements: readonly Measurement[]): string {
-  const rows: ChartRow[] = listHeadlines(measurements);
+  const rows: ChartRow[] = selectFigures(chartedFigures, measurements);
   const slowerRows = listSlowerCases(measurements)
     // A count of zero has no factor.
     .filter(({ zabra, apache }) => median(zabra) > 0 && median(apache) > 0)
@@ -86,7 +106,15 @@ function listFields({ setup, isSmoke, steps }: Run): Record<string, string> {
     coreCount: String(coreCount),
     memoryGib: String(memoryGib),
     jvm: jvmFlags === undefined ? "a heap of 1 to 2 GB, or 4 to 6 GB for large trees" : `\`${jvmFlags}\``,
-    syncMs: `${formatValue(Math.min(...syncMs))} to ${formatValue(Math.max(...syncMs))}`,
+    syncMs: median(syncMs).toPrecision(1),
+    ...Object.fromEntries(
+      Object.entries({ jvm: jvmWarmUpSeconds, node: nodeWarmUpSeconds }).flatMap(([runtime, table]) =>
+        Object.entries(table).map(([deployment, [first, later]]) => [
+          `${runtime}.${deployment}`,
+          first === later ? `${first} s` : `${first} s, then ${later} s`,
+        ]),
+      ),
+    ),
     stealPercent: String(Math.ceil(100 * Math.max(...steps.map(({ stealRatio }) => stealRatio)))),
     warning: isSmoke ? "**These figures come from a smoke run, and are meaningless.**" : "",
   };
@@ -105,7 +133,7 @@ function wrap(text: string): string {
 }
 
 /**
- * Replaces each `{{field}}` within a paragraph, and the paragraphs `{{headlines}}`, `{{slower}}`, and
+ * Replaces each `{{field}}` within a paragraph, and the paragraphs `{{headlines}}`, `{{ceilings}}`, `{{slower}}`, and
  * `{{grid|list <metrics> <selector>...}}`.
  */
 export function fillTemplate(
@@ -122,6 +150,7 @@ export function fillTemplate(
     if (kind === "list") return renderList(selected);
     if (kind === "slower") return renderSlowerCases(measurements);
     if (kind === "headlines") return renderHeadlineTable(measurements);
+    if (kind === "ceilings") return renderCeilingTable(measurements);
     return wrap(
       paragraph.replaceAll(/\{\{(.*?)\}\}/g, (placeholder, name: string) => {
         if (!(name in fields)) throw new Error(`unknown placeholder ${placeholder} in a template`);
@@ -137,15 +166,26 @@ export function fillTemplate(
     .join("\n\n")}\n`;
 }
 
-/** Returns the README with a new body for its section "Performance". */
-export function replacePerformanceSection(readme: string, body: string): string {
-  const pattern = /(?<=^## Performance\r?\n)[\s\S]*?(?=^## )/m;
-  if (!pattern.test(readme)) throw new Error('README.md has no section "## Performance"; add that heading');
-  return readme.replace(pattern, () => `\n${body}\n`);
+/** The heading of the generated section in each page that is otherwise written by hand. */
+export const generatedSections = {
+  "README.md": "Performance",
+  "docs/sizing.md": "Throughput of one server",
+} as const;
+export type PartlyGeneratedPage = keyof typeof generatedSections;
+
+/** Returns a page's text with a new body for its generated section. */
+export function replaceSection(page: PartlyGeneratedPage, text: string, body: string): string {
+  const heading = `## ${generatedSections[page]}`;
+  const pattern = new RegExp(`(?<=^${heading}\\r?\\n)[\\s\\S]*?(?=^## )`, "m");
+  if (!pattern.test(text)) throw new Error(`${page} has no section "${heading}"; add that heading`);
+  return text.replace(pattern, () => `\n${body}\n`);
 }
 
 /** Returns the text of each generated file by its path in the repository. */
-export function renderPages(run: Run, readme: string): Record<string, string> {
+export function renderPages(
+  run: Run,
+  readPage: (page: PartlyGeneratedPage) => string,
+): Record<string, string> {
   const measurements = collectMeasurements(
     run.steps.flatMap(({ benchmark, samples }) => samples.map((sample) => ({ ...sample, benchmark }))),
   );
@@ -154,6 +194,7 @@ export function renderPages(run: Run, readme: string): Record<string, string> {
   return {
     "docs/benchmarks.md": render("benchmarks.template"),
     "docs/pictures/benchmarks.svg": renderHeadlineChart(measurements),
-    "README.md": replacePerformanceSection(readme, render("readme.template")),
+    "README.md": replaceSection("README.md", readPage("README.md"), render("readme.template")),
+    "docs/sizing.md": replaceSection("docs/sizing.md", readPage("docs/sizing.md"), render("sizing.template")),
   };
 }

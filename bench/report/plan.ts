@@ -22,41 +22,52 @@ interface Benchmark {
 
 const loadSmoke = "--rounds 1 --seconds 0.3 --warm-up 0.2";
 
-/** Keep every workload in which Zabra has been slower. Select the others to fit into 45 minutes. */
+/** Keep every workload in which Zabra has been slower. Select the others to fit into 80 minutes. */
 const benchmarks: Readonly<Record<string, Benchmark>> = {
   start: { command: "startup.ts --apache --times 10", smoke: "--times 1", seconds: 20 },
-  failover: { command: "failover.ts --rounds 3", smoke: "--rounds 1 --warm-up 0", seconds: 230 },
   ordinary: {
-    command: "ordinaryClients.ts --rounds 3 --seconds 2",
+    command:
+      "ordinaryClients.ts --seconds 2 get mix set sessions newcomers pipelined-get pipelined-set " +
+      "single-get single-set discovery single-create create",
     smoke: `${loadSmoke} --scale 0.05`,
-    seconds: 295,
+    seconds: 630,
   },
+  tls: {
+    command: "heavy.ts --seconds 2 tls tls-sessions",
+    smoke: `${loadSmoke} --scale 0.125`,
+    seconds: 120,
+  },
+  replicated: {
+    command:
+      "ordinaryClients.ts --seconds 2 ensemble-mix ensemble-pipelined-set ensemble-single-leader " +
+      "ensemble-single-follower ensemble-sustained ensemble-create",
+    smoke: `${loadSmoke} --sustained-seconds 0.3 --scale 0.05`,
+    seconds: 960,
+  },
+  "one-core": {
+    command: "ordinaryClients.ts --seconds 2 one-core-get one-core-set",
+    smoke: `${loadSmoke} --scale 0.05`,
+    seconds: 150,
+  },
+  failover: { command: "failover.ts", smoke: "--rounds 1 --warm-up 0", seconds: 700 },
   crowded: {
     command: "ordinaryClients.ts --rounds 3 --seconds 2 --scale 10 get set newcomers discovery",
     smoke: `${loadSmoke} --scale 0.1`,
-    seconds: 150,
+    seconds: 230,
   },
   heavy: {
     command:
-      "heavy.ts --rounds 5 --seconds 2 --warm-up 6 " +
-      "read-1MB watchers-100KB watchers-1MB clickhouse raftkeeper tls write-100KB write-1MB ensemble-write-100KB",
+      "heavy.ts --rounds 3 --seconds 2 " +
+      "read-1MB watchers-100KB watchers-1MB clickhouse raftkeeper write-100KB write-1MB ensemble-write-100KB",
     smoke: `${loadSmoke} --scale 0.125`,
-    seconds: 375,
+    seconds: 440,
   },
-  lists: { command: "listChildren.ts --rounds 3", smoke: loadSmoke, seconds: 50 },
-  operations: {
-    command:
-      "operations.ts --rounds 3 --seconds 2 --servers zabra,apache " +
-      "get-64x16-100B set-64x16-100B create-64x16-100B get-1x1-100B set-1x1-100B create-1x1-100B",
-    smoke: loadSmoke,
-    seconds: 150,
+  lists: { command: "listChildren.ts --rounds 3", smoke: loadSmoke, seconds: 75 },
+  sync: {
+    command: "sync.ts --rounds 3 --count 15000",
+    smoke: "--rounds 1 --count 100 --warm-up 0.2",
+    seconds: 110,
   },
-  quorum: {
-    command: "quorum.ts --rounds 3 --seconds 2 get-64x16 set-64x16-leader set-1x1 create-1x1",
-    smoke: loadSmoke,
-    seconds: 175,
-  },
-  sync: { command: "sync.ts --rounds 3 --count 15000", smoke: "--rounds 1 --count 100", seconds: 50 },
   sessions: {
     command: "sessions.ts --rounds 3 --settle 10 --servers zabra,apache idle",
     smoke: "--rounds 1 --settle 0 --idle 100",
@@ -71,12 +82,12 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     command: "largeTree.ts --nodes 1000000 --launches 1",
     smoke: "--nodes 5000",
     seconds: 105,
-    runs: 3,
+    runs: 5,
   },
   ensemble: {
-    command: "ensemble.ts --rounds 3 rolling behind",
+    command: "ensemble.ts --rounds 3 behind",
     smoke: "--rounds 1 --behind 1000",
-    seconds: 100,
+    seconds: 70,
   },
   storm: { command: "reconnectStorm.ts --rounds 3 three", smoke: "--rounds 1 --clients 100", seconds: 110 },
   multi: { command: "largeOperations.ts --sizes 1 multi", smoke: "--sizes 0.01", seconds: 6, runs: 3 },

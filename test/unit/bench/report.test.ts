@@ -8,7 +8,7 @@ import {
   listSlowerCases,
   type Measurement,
 } from "../../../bench/report/measurements.ts";
-import { fillTemplate, replacePerformanceSection } from "../../../bench/report/pages.ts";
+import { fillTemplate, replaceSection } from "../../../bench/report/pages.ts";
 import { listSteps } from "../../../bench/report/plan.ts";
 import { computeFingerprint, type Setup } from "../../../bench/report/setup.ts";
 import { readStepResults, saveStepResults } from "../../../bench/report/steps.ts";
@@ -101,8 +101,8 @@ describe("the benchmark report", () => {
 
     it("replaces only the README's section on performance", () => {
       const readme = "# Title\n\n## Performance\n\nold\n\n## Next\n\ntext\n";
-      expect(replacePerformanceSection(readme, "$& new\n")).to.equal(readme.replace("old", "$$& new"));
-      expect(() => replacePerformanceSection("# Title\n", "")).to.throw("## Performance");
+      expect(replaceSection("README.md", readme, "$& new\n")).to.equal(readme.replace("old", "$$& new"));
+      expect(() => replaceSection("README.md", "# Title\n", "")).to.throw("## Performance");
     });
 
     it("draws better results to the right and worse results to the left, on a logarithmic axis", () => {
@@ -158,7 +158,7 @@ describe("the benchmark report", () => {
   });
 
   it("alternates the order of the servers between the runs of a program without rounds", () => {
-    const steps = listSteps(false).filter(({ benchmark }) => benchmark === "million");
+    const steps = listSteps(false).filter(({ benchmark }) => benchmark === "large");
     expect(steps.map(({ command }) => command.at(-1))).to.deep.equal([
       "zabra,apache",
       "apache,zabra",
