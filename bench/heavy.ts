@@ -17,10 +17,13 @@ await measureStandaloneServers([
   { name: "clickhouse", title: "ClickHouse-like inserts", workload: "clickhouse", connections: 32 },
   { name: "raftkeeper", title: "RaftKeeper's mix", workload: "raftkeeper", connections: 100 },
 ]);
+const tlsReads = { workload: "read", connections: 200 } as const;
+await measureStandaloneServers([{ name: "tls", title: "`getData` over TLS", ...tlsReads }], { hasTls: true });
+// Handshakes share little code with reads, so they get new servers and the longer warm-up of a first workload.
 await measureStandaloneServers(
   [
-    { name: "tls", title: "`getData` over TLS", workload: "read", connections: 200 },
     { name: "tls-sessions", title: "New sessions over TLS", workload: "sessions", connections: 16 },
+    { name: "tls-newcomers", title: "New sessions over TLS under load", ...tlsReads, newcomers: 16 },
   ],
   { hasTls: true },
 );

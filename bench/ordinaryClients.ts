@@ -41,6 +41,13 @@ await measureEnsembles([
     connections: 600,
     sustainedTreeSize: 100_000,
   },
+  {
+    name: "ensemble-single-create",
+    title: "Three servers, `create`",
+    workload: "create",
+    connections: 1,
+    at: "follower",
+  },
   { name: "ensemble-create", title: "Three servers, `create`", workload: "create", connections: 600 },
 ]);
 printResults();

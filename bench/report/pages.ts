@@ -31,7 +31,7 @@ const headlines: readonly Figure[] = [
   ["replicated/ensemble-sustained", "throughput", "Writes per second, three servers, 600 clients", ""],
   ["million/loaded", "memoryMb", "Memory with a million znodes", " MB"],
   ["start/empty", "durationMs", "Time to start", " ms"],
-  ["failover/kill", "gapMs", "Pause of the median client's writes if the leader is killed", " ms"],
+  ["failover/kill", "maxGapMs", "Longest pause of any client's writes if the leader is killed", " ms"],
 ];
 
 /** The chart adds the workloads that gain least from Zabra. */
@@ -78,10 +78,13 @@ function renderHeadlineTable(measurements: readonly Measurement[]): string {
 
 function renderCeilingTable(measurements: readonly Measurement[]): string {
   const rows = Object.entries(ceilings).map(([selector, label]) => {
-    const [{ zabra }] = selectMeasurements(measurements, selector, ["throughput"]);
-    return [label, median(zabra).toLocaleString("en", { maximumSignificantDigits: 2 })];
+    const [rate, threadUs] = ["throughput", "busiestThreadUs"].map((metric) =>
+      median(selectMeasurements(measurements, selector, [metric])[0].zabra),
+    );
+    const rates = [rate, 1e6 / threadUs];
+    return [label, ...rates.map((value) => value.toLocaleString("en", { maximumSignificantDigits: 2 }))];
   });
-  return formatTable([["Workload", "Limit per second"], ...rows], 1);
+  return formatTable([["Per second", "Reached", "Limit"], ...rows], 1);
 }
 
 function renderHeadlineChart(measurements: readonly Measurement[]): string {

@@ -33,16 +33,16 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     seconds: 630,
   },
   tls: {
-    command: "heavy.ts --seconds 2 tls tls-sessions",
+    command: "heavy.ts --seconds 2 tls tls-sessions tls-newcomers",
     smoke: `${loadSmoke} --scale 0.125`,
-    seconds: 120,
+    seconds: 200,
   },
   replicated: {
     command:
       "ordinaryClients.ts --seconds 2 ensemble-mix ensemble-pipelined-set ensemble-single-leader " +
-      "ensemble-single-follower ensemble-sustained ensemble-create",
+      "ensemble-single-follower ensemble-sustained ensemble-single-create ensemble-create",
     smoke: `${loadSmoke} --sustained-seconds 0.3 --scale 0.05`,
-    seconds: 960,
+    seconds: 1000,
   },
   "one-core": {
     command: "ordinaryClients.ts --seconds 2 one-core-get one-core-set",
