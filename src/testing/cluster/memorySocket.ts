@@ -39,14 +39,24 @@ export class MemorySocket extends Socket {
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
     this.sendQueue.add(() => {
       const peer = this.#peer;
-      if (peer === null || peer.destroyed || peer.push(chunk)) done();
+      if (peer === null || peer.destroyed) return done();
+      peer.#receive(chunk);
+      if (peer.readableLength < peer.readableHighWaterMark) done();
       else this.#writeCallback = done;
     });
   }
 
+  /**
+   * Delivers data, or the end of the data, after the writer's call has returned. The reader could otherwise
+   * reply at once, and the writer would handle that reply in the middle of the event that it is handling.
+   */
+  #receive(chunk: Buffer | null): void {
+    void Promise.resolve().then(() => this.destroyed || this.push(chunk));
+  }
+
   override _final(done: () => void): void {
     this.sendQueue.add(() => {
-      this.#peer?.push(null);
+      if (this.#peer !== null) this.#peer.#receive(null);
       done();
     });
   }
