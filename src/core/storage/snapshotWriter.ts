@@ -53,8 +53,8 @@ const minWriteBytes = 64 * 1024;
 const maxWaitingBytes = 2 * 1024 * 1024;
 
 /**
- * The file is synced after each write that leaves this many bytes unsynced, because a log sync can have to wait
- * for them. A slow disk gets fewer syncs, since more bytes accumulate for each write.
+ * The file is synced after each flush that leaves this many bytes unsynced, because a log sync can have to wait
+ * for them. A slow disk gets fewer syncs, since more bytes accumulate for each flush.
  */
 const maxUnsyncedBytes = 256 * 1024;
 
@@ -272,6 +272,9 @@ class SnapshotOutput {
     if (this.#deflater !== null) await this.#write(await this.#deflater.push(bytes));
     else if (this.#compression === "snappy") await this.#writeSnappy(bytes);
     else await this.#write(bytes);
+    if (this.#unsyncedBytes < maxUnsyncedBytes) return;
+    this.#unsyncedBytes = 0;
+    await datasync(this.#file);
   }
 
   async #writeSnappy(bytes: Uint8Array): Promise<void> {
@@ -292,9 +295,6 @@ class SnapshotOutput {
       this.#file.write(bytes, position, (error) => (error === null ? resolve() : reject(error)));
     });
     this.#unsyncedBytes += bytes.length;
-    if (this.#unsyncedBytes < maxUnsyncedBytes) return;
-    this.#unsyncedBytes = 0;
-    await datasync(this.#file);
   }
 
   async finish(): Promise<void> {

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { expect } from "chai";
@@ -217,6 +218,19 @@ describe("writeSnapshot", () => {
     pendingWrites[1]();
     expect(await result).to.equal("canceled");
     expect(isClosed).to.equal(true);
+  });
+
+  it("syncs a snappy snapshot once for each flush, not for each frame", async () => {
+    const disk = await createEmptyDisk();
+    const source = new ReplaySource(new RecordingSink(), 0n);
+    source.writeNodes = (writer) => {
+      writer.writeBytes(randomBytes(2_000_000));
+      return false;
+    };
+    let syncCount = 0;
+    disk.onOperation = ({ name }) => void (name === "datasync" && syncCount++);
+    await writeToDisk(disk, source, { ...uncompressedOptions, compression: "snappy" });
+    expect(syncCount, "including the final sync").to.equal(2);
   });
 
   it("leaves no file under the final name when a write fails", async () => {
