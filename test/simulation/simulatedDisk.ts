@@ -23,8 +23,6 @@ interface UnsyncedChange {
   readonly sectorChange: FileChange;
   readonly previousLength: number;
   readonly overwrittenBytes: Uint8Array;
-  /** The exact change, if it was synced on its own while an earlier change was not durable yet. */
-  readonly durableChange?: FileChange;
 }
 
 /** A file's current content (as in the page cache), plus the changes that are not yet durable. */
@@ -37,6 +35,8 @@ class Inode {
   readonly #unsyncedChanges: UnsyncedChange[];
   /** Number of changes applied to this inode, excluding changes that were synced before the last crash. */
   changeCount: number;
+  /** Whether a write has started through any handle, and its caller does not know yet that it is complete. */
+  isWriting = false;
 
   constructor(content: Uint8Array = new Uint8Array(0), unsyncedChanges: readonly UnsyncedChange[] = []) {
     this.#buffer = content;
@@ -60,8 +60,7 @@ class Inode {
   /** The content before the first byte that a power loss could change. */
   get durablePrefix(): Uint8Array {
     let length = this.#length;
-    for (const { startOffset, durableChange } of this.#unsyncedChanges)
-      if (durableChange === undefined) length = Math.min(length, startOffset);
+    for (const { startOffset } of this.#unsyncedChanges) length = Math.min(length, startOffset);
     return this.#buffer.subarray(0, length);
   }
 
@@ -70,8 +69,6 @@ class Inode {
     const image = new Inode(this.content.slice());
     for (const { startOffset, previousLength, overwrittenBytes } of this.#unsyncedChanges.toReversed())
       image.#undo(startOffset, previousLength, overwrittenBytes);
-    for (const { durableChange } of this.#unsyncedChanges)
-      if (durableChange !== undefined) image.#apply(durableChange);
     return image;
   }
 
@@ -105,15 +102,14 @@ class Inode {
   sync(count = this.changeCount): void {
     const syncedCount = this.changeCount - this.#unsyncedChanges.length;
     this.#unsyncedChanges.splice(0, Math.max(0, count - syncedCount));
-    while (this.#unsyncedChanges.at(0)?.durableChange !== undefined) this.#unsyncedChanges.shift();
   }
 
-  /** Marks only one write as durable, as O_DSYNC does. `count` is the `changeCount` after that write. */
-  syncWrite(count: number, position: number, bytes: Uint8Array): void {
-    const index = this.#unsyncedChanges.length - 1 - (this.changeCount - count);
-    if (index <= 0) return this.sync(count);
-    const durableChange = { kind: "write", position, bytes: bytes.slice() } as const;
-    this.#unsyncedChanges[index] = { ...this.#unsyncedChanges[index], durableChange };
+  /**
+   * Marks only the latest change as durable, as O_DSYNC does. To be safe, it does not count if an earlier change
+   * is not durable.
+   */
+  syncLastChange(): void {
+    if (this.#unsyncedChanges.length === 1) this.sync();
   }
 
   /** Returns an exact copy for use on another disk. */
@@ -131,8 +127,8 @@ class Inode {
   createCrashImage(random: SeededRandom): Inode {
     if (this.#unsyncedChanges.length === 0) return this.copy();
     const image = this.revert();
-    for (const { sectorChange, durableChange } of this.#unsyncedChanges) {
-      const outcome = durableChange === undefined ? random.nextInt(4) : 1;
+    for (const { sectorChange } of this.#unsyncedChanges) {
+      const outcome = random.nextInt(4);
       if (outcome === 0) continue;
       const survivingChanges =
         sectorChange.kind === "truncate" || outcome === 1
@@ -224,8 +220,6 @@ export class SimulatedDisk implements FileSystem {
   canRenameAcrossDirectories = true;
   /** The value that file handles report as `isSlow`. */
   isSlow = false;
-  /** Whether the files that are opened from now on have `writeAndSync`, as on Linux. */
-  canWriteAndSync = true;
   #directories = new Map<string, Directory>();
 
   /**
@@ -445,7 +439,6 @@ class SimulatedFile implements FileHandle {
   readonly #path: string;
   readonly #runOperation: (operation: DiskOperation) => Promise<void>;
   readonly #disk: SimulatedDisk;
-  #isWriting = false;
   #isSyncing = false;
 
   constructor(
@@ -458,12 +451,17 @@ class SimulatedFile implements FileHandle {
     this.#inode = inode;
     this.#path = path;
     this.#runOperation = runOperation;
-    if (!disk.canWriteAndSync) return;
     this.writeAndSync = (bytes, position, done) =>
-      this.write(bytes, position, (error) => {
-        const { changeCount } = inode;
-        if (error === null) this.#sync(() => inode.syncWrite(changeCount, position, bytes), done);
-        else done(error);
+      this.write(bytes, position, (writeError) => {
+        if (writeError !== null) return done(writeError);
+        inode.isWriting = true;
+        this.#sync(
+          () => inode.syncLastChange(),
+          (error) => {
+            inode.isWriting = false;
+            done(error);
+          },
+        );
       });
   }
 
@@ -475,17 +473,17 @@ class SimulatedFile implements FileHandle {
   }
 
   write(bytes: Uint8Array, position: number, done: (error: Error | null) => void): void {
-    if (this.#isWriting) throw new Error(`concurrent writes to ${this.#path}`);
-    this.#isWriting = true;
+    if (this.#inode.isWriting) throw new Error(`concurrent writes to ${this.#path}`);
+    this.#inode.isWriting = true;
     this.#runOperation({ name: "write", path: this.#path, position, bytes }).then(
       () => {
-        this.#isWriting = false;
+        this.#inode.isWriting = false;
         // Read `bytes` only when the write completes, to catch callers that reuse their buffer too early.
         this.#inode.applyChange({ kind: "write", position, bytes });
         done(null);
       },
       (error: Error) => {
-        this.#isWriting = false;
+        this.#inode.isWriting = false;
         if (this.#disk.shouldTearFailedWrites)
           this.#inode.applyChange({ kind: "write", position, bytes: bytes.slice(0, bytes.length >> 1) });
         done(error);

@@ -122,15 +122,17 @@ class WriteSlot {
   state: "free" | "writing" | "syncing" | "synced" | "failed" = "free";
   /** Completion callbacks, created once per slot so that the hot path does not allocate. */
   readonly onWritten: (error: Error | null) => void;
+  readonly onWrittenAndSynced: (error: Error | null) => void;
   readonly onZeroed: () => void;
   readonly onSynced: (error: Error | null) => void;
 
   constructor(
-    handleWritten: (slot: WriteSlot, error: Error | null) => void,
+    handleWritten: (slot: WriteSlot, error: Error | null, isSynced: boolean) => void,
     handleZeroed: (slot: WriteSlot) => void,
     handleSynced: (slot: WriteSlot, error: Error | null) => void,
   ) {
-    this.onWritten = (error) => handleWritten(this, error);
+    this.onWritten = (error) => handleWritten(this, error, false);
+    this.onWrittenAndSynced = (error) => handleWritten(this, error, true);
     this.onZeroed = () => handleZeroed(this);
     this.onSynced = (error) => handleSynced(this, error);
   }
@@ -230,16 +232,17 @@ const maxInFlightWrites = 3;
 
 /**
  * Writes the transaction log with group commit: transactions accumulate in a block while the previous block
- * is being written. A block is written and synced in one operation if the file supports that. A block that
- * starts a file, extends it or prefills zeros takes separate operations, which share one sync. No promise or
- * closure is allocated per transaction or block. After a new file is created, its directory is synced before
- * anything in the file is considered durable.
+ * is being written. On a fast disk, a block is written and synced in one operation if the file supports that.
+ * A block that extends the file or prefills zeros takes separate operations, which share one sync. No promise
+ * or closure is allocated per transaction or block. After a new file is created, its directory is synced
+ * before anything in the file is considered durable.
  *
  *     append append append | flush -> write + sync -> onSynced | the next block starts immediately
  *
  * On a slow disk, subsequent blocks are written while the first is still syncing, so that no client waits for
  * two syncs. Each in-flight block uses a separate file handle because a write failure is reported only once
- * per handle. A block is reported as synced only after all earlier blocks are synced.
+ * per handle. A block is reported as synced only after all earlier blocks are synced. Writes never overlap:
+ * if the process died after a later block had overtaken an earlier one, the hole would look like corruption.
  */
 export class LogWriter {
   readonly #fileSystem: FileSystem;
@@ -290,7 +293,7 @@ export class LogWriter {
 
   #createSlot(): WriteSlot {
     return new WriteSlot(
-      (slot, error) => this.#onWritten(slot, error),
+      (slot, error, isSynced) => this.#onWritten(slot, error, isSynced),
       // Ignore prefill errors, such as ENOSPC. The sync determines whether the transactions are durable.
       (slot) => this.#sync(slot),
       (slot, error) => this.#onSynced(slot, error),
@@ -371,7 +374,7 @@ export class LogWriter {
     this.#peakPendingCount -= this.#peakPendingCount >> peakDecayShift;
     this.#isFlushRequested = this.#fullBlocks.length > 0 || fullBlock !== undefined;
     if (slot.file === null || this.#isRollRequested)
-      this.#rollAndWrite(slot).catch((error: unknown) => this.#fail(error));
+      this.#rollAndWrite(slot).catch((error: unknown) => this.#fail(slot, error));
     else this.#write(slot, slot.file);
   }
 
@@ -484,37 +487,32 @@ export class LogWriter {
       }
       file.truncate(size).then(
         () => file.write(block.bytes, this.#position, onWritten),
-        (error: unknown) => this.#fail(error),
+        (error: unknown) => this.#fail(slot, error),
       );
       return;
     }
-    const start = this.#position;
-    const end = start + block.length;
-    // The header must be in the file before another block can overtake it.
-    if (
-      file.writeAndSync === undefined ||
-      !this.#options.forceSync ||
-      start === 0 ||
-      this.#shouldPrefill(block, end)
-    )
-      return file.write(block.bytes, start, onWritten);
-    this.#position = end;
-    slot.state = "syncing";
-    file.writeAndSync(block.bytes, start, slot.onSynced);
-    if (this.#isFlushRequested) this.flush();
+    // The next block cannot start during `writeAndSync`, which does not report when its write is complete.
+    const needsSeparateSync = file.isSlow || this.#shouldPrefill(block, this.#position + block.length);
+    if (file.writeAndSync !== undefined && this.#options.forceSync && !needsSeparateSync)
+      file.writeAndSync(block.bytes, this.#position, slot.onWrittenAndSynced);
+    else file.write(block.bytes, this.#position, onWritten);
   }
 
-  #onWritten(slot: WriteSlot, error: Error | null): void {
-    if (error !== null) return this.#fail(error);
+  #onWritten(slot: WriteSlot, error: Error | null, isSynced: boolean): void {
+    if (error !== null || this.#hasFailed) return this.#fail(slot, error);
     assert(slot.state === "writing", "write completed for a block that was not being written");
     this.#position += slot.block.length;
+    if (isSynced) {
+      slot.state = "syncing";
+      return this.#onSynced(slot, null);
+    }
     const { file } = slot;
     const paddedSize = this.#pendingPaddedSize;
     this.#pendingPaddedSize = 0;
     if (file === null || paddedSize <= this.#position) return this.#prefillZeros(slot);
     file.truncate(paddedSize).then(
       () => this.#prefillZeros(slot),
-      (truncateError: unknown) => this.#fail(truncateError),
+      (truncateError: unknown) => this.#fail(slot, truncateError),
     );
   }
 
@@ -544,9 +542,9 @@ export class LogWriter {
   }
 
   #onSynced(slot: WriteSlot, error: Error | null): void {
+    if (error !== null) return this.#fail(slot, error);
     assert(slot.state === "syncing", "sync completed for a block that was not being synced");
-    slot.state = error === null ? "synced" : "failed";
-    if (error !== null) this.#fail(error);
+    slot.state = "synced";
     // Avoid reentrancy: a sync that completes inside a listener callback is reported after that callback
     // returns.
     if (this.#isNotifyingListener) return;
@@ -554,7 +552,7 @@ export class LogWriter {
     while (!this.#hasFailed && this.#inFlightSlots.length > 0 && this.#inFlightSlots[0].state === "synced")
       this.#completeOldestWrite();
     this.#isNotifyingListener = false;
-    if (this.#hasFailed || this.#inFlightSlots.length === 0) this.#notifyIdle();
+    if (this.#inFlightSlots.length === 0) this.#notifyIdle();
   }
 
   #completeOldestWrite(): void {
@@ -577,10 +575,12 @@ export class LogWriter {
   }
 
   /** Handles a fatal error. The disk state is unknown after a failed write, so nothing is retried. */
-  #fail(error: unknown): void {
-    if (this.#hasFailed) return;
-    this.#hasFailed = true;
-    this.#listener.onFatal(toError(error));
+  #fail(slot: WriteSlot, error: unknown): void {
+    slot.state = "failed";
+    if (!this.#hasFailed) {
+      this.#hasFailed = true;
+      this.#listener.onFatal(toError(error));
+    }
     this.#notifyIdle();
   }
 
@@ -595,8 +595,8 @@ export class LogWriter {
    * later sync writes to disk. The next startup would load that data and acknowledge it as durable.
    */
   async #truncateAndClose(): Promise<void> {
-    // The data of a pending `writeAndSync` could otherwise reach the file after the truncation.
-    while (this.#inFlightSlots.some(({ state }) => state === "syncing"))
+    // A write that reached the file after the truncation would leave a hole.
+    while (this.#inFlightSlots.some(({ state }) => state === "writing"))
       await new Promise<void>((resolve) => (this.#onIdle = resolve));
     try {
       await this.#slots[0].file?.truncate(this.#syncedEndOffset);

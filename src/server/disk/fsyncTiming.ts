@@ -41,17 +41,23 @@ export function createTimedFileSystem(
   openLogs = new OpenLogs(),
 ): FileSystem {
   const delayEstimator = new SchedulingDelayEstimator();
+  const diskSpeed = { averageSyncMs: 0 };
   return {
     ...fileSystem,
     open: async (path, mode) => {
       const file = await fileSystem.open(path, mode);
       if (parseLogName(basename(path)) === null) return file;
-      const logFile = new TimedLogFile(file, onSync, openLogs, delayEstimator);
+      const logFile = new TimedLogFile(file, onSync, openLogs, delayEstimator, diskSpeed);
       openLogs.add(logFile, mode === "r" ? undefined : basename(path));
       return logFile;
     },
   };
 }
+
+/** On a disk whose syncs take longer than this, they should overlap. */
+const maxFastSyncMs = 1;
+/** The weight of the latest sync in the average. A single duration is too noisy on a busy server. */
+const latestSyncWeight = 1 / 8;
 
 class TimedLogFile implements FileHandle, OpenLog {
   isSyncing = false;
@@ -61,6 +67,7 @@ class TimedLogFile implements FileHandle, OpenLog {
   readonly #onSync: (elapsedMs: number) => void;
   readonly #openLogs: OpenLogs;
   readonly #delayEstimator: SchedulingDelayEstimator;
+  readonly #diskSpeed: { averageSyncMs: number };
   #isClosed = false;
   #writeCallback: (error: Error | null) => void = () => undefined;
   #syncCallback: (error: Error | null) => void = () => undefined;
@@ -70,7 +77,9 @@ class TimedLogFile implements FileHandle, OpenLog {
     onSync: (elapsedMs: number) => void,
     openLogs: OpenLogs,
     delayEstimator: SchedulingDelayEstimator,
+    diskSpeed: { averageSyncMs: number },
   ) {
+    this.#diskSpeed = diskSpeed;
     this.#file = file;
     this.#onSync = onSync;
     this.#openLogs = openLogs;
@@ -94,7 +103,9 @@ class TimedLogFile implements FileHandle, OpenLog {
   readonly #onSynced = (error: Error | null): void => {
     this.isSyncing = false;
     const elapsedMs = monotonicMs() - this.syncStartedMs;
-    this.#onSync(this.#delayEstimator.subtractFrom(elapsedMs));
+    const syncMs = this.#delayEstimator.subtractFrom(elapsedMs);
+    this.#diskSpeed.averageSyncMs += (syncMs - this.#diskSpeed.averageSyncMs) * latestSyncWeight;
+    this.#onSync(syncMs);
     this.#syncCallback(error);
     if (!this.#isClosed) void this.#delayEstimator.measure(elapsedMs, this.#getSize);
   };
@@ -124,7 +135,7 @@ class TimedLogFile implements FileHandle, OpenLog {
   }
 
   get isSlow(): boolean {
-    return this.#file.isSlow;
+    return this.#diskSpeed.averageSyncMs > maxFastSyncMs;
   }
 
   truncate(length: number): Promise<void> {

@@ -1,7 +1,6 @@
 import { close, constants, fdatasync, fstat, ftruncate, open, read, statfs, write } from "node:fs";
 import { promisify } from "node:util";
 import type { FileHandle } from "../../core/storage/fileSystem.ts";
-import { monotonicMs } from "../../node/realTime.ts";
 
 const closeFd = promisify(close);
 
@@ -47,18 +46,13 @@ export async function reopenForSyncedWrites(fd: number): Promise<number | null> 
   }
 }
 
-/** A disk whose last sync took longer than this is slow enough for syncs to overlap. */
-const maxFastSyncMs = 1;
-
 /** All I/O runs on the thread pool, so that a stalled disk never blocks pings, reconnects or monitoring. */
 export class NodeFileHandle implements FileHandle {
   readonly writeAndSync: FileHandle["writeAndSync"];
+  /** `createTimedFileSystem` measures this for logs. */
+  readonly isSlow = false;
   #fd: number;
   #syncedWriteFd: number;
-  #syncStartedMs = 0;
-  /** Duration of the last sync. */
-  #lastSyncMs = Infinity;
-  #syncCallback: (error: Error | null) => void = () => undefined;
   #writeFd = closedFd;
   #writeBuffer: Uint8Array = new Uint8Array(0);
   #bytesWritten = 0;
@@ -70,10 +64,8 @@ export class NodeFileHandle implements FileHandle {
     this.#fd = fd;
     this.#syncedWriteFd = syncedWriteFd ?? closedFd;
     if (syncedWriteFd === null) return;
-    this.writeAndSync = (bytes, position, callback) => {
-      this.#beginSync(callback);
-      this.#writeAll(this.#syncedWriteFd, bytes, position, this.#onSynced);
-    };
+    this.writeAndSync = (bytes, position, callback) =>
+      this.#writeAll(this.#syncedWriteFd, bytes, position, callback);
   }
 
   async read(target: Uint8Array, length: number, position: number): Promise<number> {
@@ -123,23 +115,8 @@ export class NodeFileHandle implements FileHandle {
   };
 
   datasync(callback: (error: Error | null) => void): void {
-    this.#beginSync(callback);
-    fdatasync(this.#fd, this.#onSynced);
+    fdatasync(this.#fd, callback);
   }
-
-  #beginSync(callback: (error: Error | null) => void): void {
-    this.#syncCallback = callback;
-    this.#syncStartedMs = monotonicMs();
-  }
-
-  get isSlow(): boolean {
-    return this.#lastSyncMs > maxFastSyncMs && this.#lastSyncMs !== Infinity;
-  }
-
-  readonly #onSynced = (error: Error | null): void => {
-    this.#lastSyncMs = monotonicMs() - this.#syncStartedMs;
-    this.#syncCallback(error);
-  };
 
   async truncate(length: number): Promise<void> {
     await truncateFd(this.#fd, length);

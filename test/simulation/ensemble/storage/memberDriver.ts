@@ -90,7 +90,6 @@ export class MemberDriver {
     this.#hasLogFailed = this.hasSeenDiskError = this.isSnapshotDue = false;
     const scheduler = (this.#scheduler = new DiskScheduler(disk, random));
     disk.isSlow = random.chance(0.6);
-    disk.canWriteAndSync = random.chance(0.7);
     disk.shouldTearFailedWrites = random.chance(0.5);
     disk.canRenameAcrossDirectories = random.chance(0.5);
     disk.faultInjector = ({ name, path }) => {

@@ -292,12 +292,8 @@ describe("LogWriter", () => {
       readonly pendingSyncs: (() => void)[];
     }
 
-    async function createSlowFixture(
-      overrides: Partial<LogWriterOptions> = {},
-      canWriteAndSync = true,
-    ): Promise<SlowFixture> {
+    async function createSlowFixture(overrides: Partial<LogWriterOptions> = {}): Promise<SlowFixture> {
       const fixture = await createFixture(overrides);
-      fixture.disk.canWriteAndSync = canWriteAndSync;
       let zxid = 0n;
       const write = async (count: number): Promise<void> => {
         for (let i = 0; i < count; i++) appendTxn(fixture.writer, ++zxid, createBody(zxid));
@@ -326,31 +322,27 @@ describe("LogWriter", () => {
       return { ...fixture, write, pendingSyncs };
     }
 
-    for (const canWriteAndSync of [true, false])
-      it(`syncs up to three blocks concurrently but calls onSynced in order, ${canWriteAndSync ? "with" : "without"} writeAndSync`, async () => {
-        const { writer, disk, syncedZxids, pendingSyncs, write } = await createSlowFixture(
-          {},
-          canWriteAndSync,
-        );
-        await write(1);
-        await write(2);
-        await write(3);
-        await write(4);
-        expect(pendingSyncs).to.have.length(3);
-        expect(writer.pendingCount).to.equal(10);
-        pendingSyncs[1]();
-        await settle();
-        expect(syncedZxids, "the oldest block is not yet durable").to.deep.equal([]);
-        pendingSyncs[0]();
-        await settle();
-        expect(syncedZxids).to.deep.equal([4n, 6n]);
-        expect(pendingSyncs).to.have.length(4);
-        pendingSyncs[3]();
-        pendingSyncs[2]();
-        await writer.close();
-        expect(syncedZxids).to.deep.equal([4n, 6n, 9n, 13n]);
-        expect(await readZxids(disk, "log.1")).to.have.length(13);
-      });
+    it("syncs up to three blocks concurrently but calls onSynced in order", async () => {
+      const { writer, disk, syncedZxids, pendingSyncs, write } = await createSlowFixture();
+      await write(1);
+      await write(2);
+      await write(3);
+      await write(4);
+      expect(pendingSyncs).to.have.length(3);
+      expect(writer.pendingCount).to.equal(10);
+      pendingSyncs[1]();
+      await settle();
+      expect(syncedZxids, "the oldest block is not yet durable").to.deep.equal([]);
+      pendingSyncs[0]();
+      await settle();
+      expect(syncedZxids).to.deep.equal([4n, 6n]);
+      expect(pendingSyncs).to.have.length(4);
+      pendingSyncs[3]();
+      pendingSyncs[2]();
+      await writer.close();
+      expect(syncedZxids).to.deep.equal([4n, 6n, 9n, 13n]);
+      expect(await readZxids(disk, "log.1")).to.have.length(13);
+    });
 
     it("acknowledges nothing if an earlier sync fails after a later sync succeeds", async () => {
       const { disk, syncedZxids, fatalErrors, pendingSyncs, write } = await createSlowFixture();
@@ -365,23 +357,37 @@ describe("LogWriter", () => {
       expect(fatalErrors).to.have.length(1);
     });
 
-    it("removes a block whose write lands after a later block has failed", async () => {
-      const { writer, disk, fatalErrors, write } = await createSlowFixture();
+    it("does not start a write before the previous write has returned", async () => {
+      const { disk, write } = await createSlowFixture();
       const pendingWrites: (() => void)[] = [];
       disk.onOperation = ({ name }) =>
         name === "write" ? new Promise((resolve) => pendingWrites.push(resolve)) : undefined;
-      disk.faultInjector = ({ name, path }) => (name === "datasync" ? createDiskError("EIO", path) : null);
       await write(1);
       await write(1);
-      pendingWrites[1]();
+      expect(pendingWrites).to.have.length(1);
+      pendingWrites[0]();
       await settle();
-      expect(fatalErrors).to.have.length(1);
+      expect(pendingWrites).to.have.length(2);
+    });
+
+    it("leaves no hole if a write lands after an earlier sync has failed", async () => {
+      const { writer, disk, fatalErrors, pendingSyncs, write } = await createSlowFixture();
+      const { length } = disk.getFile(directory, "log.1")!;
+      await write(1);
+      const pendingWrites: (() => void)[] = [];
+      disk.onOperation = ({ name }) =>
+        name === "write" ? new Promise((resolve) => pendingWrites.push(resolve)) : undefined;
+      await write(1);
+      disk.faultInjector = ({ name, path }) => (name === "datasync" ? createDiskError("EIO", path) : null);
+      pendingSyncs[0]();
+      await settle();
       const closed = writer.close();
       await settle();
       pendingWrites[0]();
       await closed;
       await settle();
-      expect(await readZxids(disk, "log.1")).to.deep.equal([1n, 2n, 3n]);
+      expect(fatalErrors).to.have.length(1);
+      expect(disk.getFile(directory, "log.1")).to.have.lengthOf(length);
     });
 
     it("keeps at most 1000 transactions in flight across all blocks", async () => {

@@ -1,5 +1,24 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "chai";
-import { SchedulingDelayEstimator } from "../../../../src/server/disk/fsyncTiming.ts";
+import { datasync } from "../../../../src/core/storage/fileSystem.ts";
+import { createTimedFileSystem, SchedulingDelayEstimator } from "../../../../src/server/disk/fsyncTiming.ts";
+import { SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
+
+describe("createTimedFileSystem", () => {
+  it("reports all logs as slow after a slow sync, until the syncs are fast again", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeDirectory("/logs");
+    const fileSystem = createTimedFileSystem(disk, () => undefined);
+    const files = [await fileSystem.open("/logs/log.1", "wx"), await fileSystem.open("/logs/log.2", "wx")];
+    expect(files[0].isSlow).to.equal(false);
+    disk.onOperation = () => delay(20);
+    await datasync(files[0]);
+    expect(files.map(({ isSlow }) => isSlow)).to.deep.equal([true, true]);
+    disk.onOperation = null;
+    for (let count = 0; count < 1000 && files[1].isSlow; count++) await datasync(files[0]);
+    expect(files[1].isSlow).to.equal(false);
+  });
+});
 
 describe("SchedulingDelayEstimator", () => {
   let nowMs = 0;
