@@ -208,8 +208,7 @@ export class ServerDisk implements StorageListener {
       undefined,
     );
     if (this.#lifecycle.hasFailed) return;
-    // Flush immediately, to send the replies and start the next log write.
-    this.#flusher.run();
+    this.#flusher.onLogSynced();
   }
 
   /**

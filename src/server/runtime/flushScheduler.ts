@@ -10,7 +10,8 @@ export const maxAcceptsPerFlush = 16;
 /** The server components that have work to do at the end of an event-loop iteration. */
 export interface FlushDeps {
   readonly storage: Pick<ServerStorage, "flush" | "flushIfDue" | "hasBufferedTxns">;
-  readonly clients: { flushOutput(): void };
+  /** `flushOutput` returns whether output remains for a later flush. */
+  readonly clients: { flushOutput(): boolean };
   readonly memoryGuard: Pick<MemoryGuard, "onBytesReceived" | "recordActivity">;
   readonly tickTimer: { update(): void };
 }
@@ -45,6 +46,7 @@ export class FlushScheduler {
   #immediate: NodeJS.Immediate | null = null;
   #hasAcceptedInIteration = false;
   #acceptsSinceFlush = 0;
+  #hasOutputBacklog = false;
 
   constructor(stateMachines: CoreHolder) {
     this.#stateMachines = stateMachines;
@@ -92,6 +94,14 @@ export class FlushScheduler {
     if (deps.storage.flushIfDue()) this.member?.flush();
   }
 
+  /**
+   * Flushes at once, to send the replies and start the next log write. A busy server keeps a postponed flush
+   * waiting instead, because every new session causes a sync, which would end the postponement.
+   */
+  onLogSynced(): void {
+    if (this.#acceptsSinceFlush === 0 || !this.#hasOutputBacklog) this.run();
+  }
+
   /** Runs the end-of-iteration flush immediately. */
   run(): void {
     this.#cancel();
@@ -105,7 +115,7 @@ export class FlushScheduler {
       deps.memoryGuard.recordActivity();
     }
     deps.storage.flush();
-    deps.clients.flushOutput();
+    this.#hasOutputBacklog = deps.clients.flushOutput();
     this.readLatencyRecorder?.onRepliesSent();
     this.listener?.onRepliesSent();
     this.member?.flush();

@@ -4,15 +4,22 @@ import { FlushScheduler, maxAcceptsPerFlush } from "../../../../src/server/runti
 
 describe("FlushScheduler", () => {
   let flushCount: number;
+  let hasBacklog: boolean;
   let scheduler: FlushScheduler;
 
   beforeEach(() => {
     const noop = () => undefined;
     flushCount = 0;
+    hasBacklog = false;
     scheduler = new FlushScheduler({ core: null });
     scheduler.setDeps({
       storage: { flush: noop, flushIfDue: () => false, hasBufferedTxns: false },
-      clients: { flushOutput: () => void flushCount++ },
+      clients: {
+        flushOutput: () => {
+          flushCount++;
+          return hasBacklog;
+        },
+      },
       memoryGuard: { onBytesReceived: noop, recordActivity: noop },
       tickTimer: { update: noop },
     });
@@ -32,6 +39,23 @@ describe("FlushScheduler", () => {
       await nextIteration();
     }
     expect(flushCount).to.equal(0);
+    await nextIteration();
+    expect(flushCount).to.equal(1);
+  });
+
+  it("flushes at once after a log sync, unless a busy server is accepting connections", async () => {
+    const countFlushesOfSync = (isBusy: boolean, isAccepting: boolean): number => {
+      hasBacklog = isBusy;
+      scheduler.run();
+      flushCount = 0;
+      if (isAccepting) scheduler.onConnectionAccepted();
+      scheduler.onLogSynced();
+      return flushCount;
+    };
+    expect(countFlushesOfSync(false, true)).to.equal(1);
+    expect(countFlushesOfSync(true, false)).to.equal(1);
+    expect(countFlushesOfSync(true, true)).to.equal(0);
+    await nextIteration();
     await nextIteration();
     expect(flushCount).to.equal(1);
   });
