@@ -19,7 +19,8 @@ await measureStandaloneServers([
 ]);
 const tlsReads = { workload: "read", connections: 200 } as const;
 await measureStandaloneServers([{ name: "tls", title: "`getData` over TLS", ...tlsReads }], { hasTls: true });
-// Handshakes share little code with reads, so they get new servers and the longer warm-up of a first workload.
+// Handshakes share little code with reads, so they get new servers and the longer warm-up of a first
+// workload.
 await measureStandaloneServers(
   [
     { name: "tls-sessions", title: "New sessions over TLS", workload: "sessions", connections: 16 },

@@ -85,7 +85,9 @@ export interface CpuCost {
   readonly busiestThreadUs: number;
 }
 
-/** Starts to measure the processes. The returned function divides their CPU time by a number of operations. */
+/**
+ * Starts to measure the processes. The returned function divides their CPU time by a number of operations.
+ */
 export function startCpuMeter(pids: readonly number[]): (operations: number) => CpuCost {
   const getTotalSeconds = (): number => pids.reduce((sum, pid) => sum + getCpuSeconds(pid), 0);
   const [totalBefore, threadsBefore] = [getTotalSeconds(), readThreadCpuSeconds(pids)];

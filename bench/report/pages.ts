@@ -136,8 +136,8 @@ function wrap(text: string): string {
 }
 
 /**
- * Replaces each `{{field}}` within a paragraph, and the paragraphs `{{headlines}}`, `{{ceilings}}`, `{{slower}}`, and
- * `{{grid|list <metrics> <selector>...}}`.
+ * Replaces each `{{field}}` within a paragraph, and the paragraphs `{{headlines}}`, `{{ceilings}}`,
+ * `{{slower}}`, and `{{grid|list <metrics> <selector>...}}`.
  */
 export function fillTemplate(
   template: string,

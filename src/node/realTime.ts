@@ -41,7 +41,9 @@ export function monotonicMs(): number {
 
 const { nodeTiming }: Partial<typeof performance> = performance;
 
-/** Returns how long the event loop has waited for events, in ms. Stays 0 if the runtime does not measure it. */
+/**
+ * Returns how long the event loop has waited for events, in ms. Stays 0 if the runtime does not measure it.
+ */
 export function idleMs(): number {
   return nodeTiming?.idleTime ?? 0;
 }

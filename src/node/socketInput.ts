@@ -1,6 +1,6 @@
-// Reads a TCP or TLS socket without Node's stream layer. With one request in flight per connection, that layer
-// costs about as much as handling the request. All sockets read into one buffer, which never leaves this file
-// unless the receiver borrows it.
+// Reads a TCP or TLS socket without Node's stream layer. With one request in flight per connection, that
+// layer costs about as much as handling the request. All sockets read into one buffer, which never leaves
+// this file unless the receiver borrows it.
 import type { Duplex } from "node:stream";
 import { isPoisonEnabled, poison } from "../../protocol/poison.ts";
 import { Slab } from "../util/slabAllocator.ts";
@@ -52,8 +52,8 @@ function onRead(
  * descriptor for direct writes. Returns null, and changes nothing, if the socket has unread input, is not a
  * network socket, or the platform does not allow direct I/O.
  *
- * A TLS socket delivers its decrypted input in the same way, even for a moment after it was paused. Its output
- * must go through the stream, so the result is null.
+ * A TLS socket delivers its decrypted input in the same way, even for a moment after it was paused. Its
+ * output must go through the stream, so the result is null.
  */
 export function enableDirectIo(socket: Duplex, receiver: InputReceiver): number | null {
   const fd = getFileDescriptor(socket);

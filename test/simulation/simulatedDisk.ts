@@ -105,8 +105,8 @@ class Inode {
   }
 
   /**
-   * Marks only the latest change as durable, as O_DSYNC does. To be safe, it does not count if an earlier change
-   * is not durable.
+   * Marks only the latest change as durable, as O_DSYNC does. To be safe, it does not count if an earlier
+   * change is not durable.
    */
   syncLastChange(): void {
     if (this.#unsyncedChanges.length === 1) this.sync();

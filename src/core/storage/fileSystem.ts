@@ -21,8 +21,8 @@ export interface FileHandle extends ReadableFile {
    */
   datasync(done: (error: Error | null) => void): void;
   /**
-   * Writes all of `bytes` and syncs them in one operation. Unlike `datasync`, it syncs no other changes to the
-   * file. Undefined if the file does not support this.
+   * Writes all of `bytes` and syncs them in one operation. Unlike `datasync`, it syncs no other changes to
+   * the file. Undefined if the file does not support this.
    */
   readonly writeAndSync?:
     ((bytes: Uint8Array, position: number, done: (error: Error | null) => void) => void) | undefined;

@@ -233,9 +233,9 @@ const maxInFlightWrites = 3;
 /**
  * Writes the transaction log with group commit: transactions accumulate in a block while the previous block
  * is being written. On a fast disk, a block is written and synced in one operation if the file supports that.
- * A block that extends the file or prefills zeros takes separate operations, which share one sync. No promise
- * or closure is allocated per transaction or block. After a new file is created, its directory is synced
- * before anything in the file is considered durable.
+ * A block that preallocates space or prefills zeros takes separate operations, which share one sync. No
+ * promise or closure is allocated per transaction or block. After a new file is created, its directory is
+ * synced before anything in the file is considered durable.
  *
  *     append append append | flush -> write + sync -> onSynced | the next block starts immediately
  *

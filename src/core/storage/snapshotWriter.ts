@@ -53,8 +53,8 @@ const minWriteBytes = 64 * 1024;
 const maxWaitingBytes = 2 * 1024 * 1024;
 
 /**
- * The file is synced after each flush that leaves this many bytes unsynced, because a log sync can have to wait
- * for them. A slow disk gets fewer syncs, since more bytes accumulate for each flush.
+ * The file is synced after each write that leaves this many bytes unsynced, because a log sync can have to
+ * wait for them. A slow disk gets fewer syncs, since more bytes accumulate for each write.
  */
 const maxUnsyncedBytes = 256 * 1024;
 
@@ -138,8 +138,10 @@ async function writeSections(
   for (let nodeLimit = maxFirstSliceNodes; ;) {
     const lagBytes = (options.getTargetBytes?.() ?? 0) - output.serializedBytes;
     if (!writeSlices(source, writer, nodeLimit, lagBytes)) break;
-    if (writer.length >= (output.isWriting ? maxWaitingBytes : minWriteBytes)) await output.flush();
+    if (writer.length >= maxWaitingBytes) await output.waitUntilWritten();
+    // A snapshot that was canceled during that wait ends here, before it starts another write.
     nodeLimit = await waitForNextSlice(output.serializedBytes);
+    if (writer.length >= minWriteBytes && output.canStartWrite) output.startWrite();
   }
   const { zxid, digest } = source.getFinalDigest();
   writer.writeString("/");
@@ -207,7 +209,8 @@ export async function streamSnapshot(
 /** Checksums bytes, then compresses them and writes them to the file in the background. */
 class SnapshotOutput {
   readonly writer = new JuteWriter(256 * 1024);
-  isWriting = false;
+  /** Whether the last write has succeeded. */
+  canStartWrite = true;
   /** The bytes that are being written. */
   readonly #flushed = new JuteWriter(256 * 1024);
   #lastWrite: Promise<void> = Promise.resolve();
@@ -253,19 +256,26 @@ class SnapshotOutput {
     return this.#lastWrite;
   }
 
-  /** Waits for the previous write, and starts the next one. */
+  /** Waits for the last write, and starts the next one. */
   async flush(): Promise<void> {
     await this.#lastWrite;
+    this.startWrite();
+  }
+
+  startWrite(): void {
+    assert(this.canStartWrite, "snapshot write started before the last one succeeded");
     this.#updateChecksum();
     this.#flushed.clear();
     this.#flushed.writeBytes(this.writer.view());
     this.#flushedBytes += this.writer.length;
     this.writer.clear();
     this.#checksumOffset = 0;
-    this.isWriting = true;
-    this.#lastWrite = this.#compressAndWrite(this.#flushed.view());
-    const onSettled = (): void => void (this.isWriting = false);
-    this.#lastWrite.then(onSettled, onSettled);
+    this.canStartWrite = false;
+    this.#lastWrite = this.#compressAndWrite(this.#flushed.view()).then(
+      () => void (this.canStartWrite = true),
+    );
+    // The next caller of `waitUntilWritten` or `flush` receives the error.
+    this.#lastWrite.catch(() => undefined);
   }
 
   async #compressAndWrite(bytes: Uint8Array): Promise<void> {

@@ -2,9 +2,9 @@ import { idleMs, monotonicMs, setImmediate, setTimeout } from "../../node/realTi
 
 /*
  * Background snapshots are written in slices. These constants set the pause between slices and the fraction
- * of a busy thread's time spent writing. Slices are short under light load, to avoid delaying replies, and longer when
- * thousands of requests arrive at once. A much smaller fraction would prolong the snapshot, so more
- * transactions would have to be replayed after a crash.
+ * of a busy thread's time spent writing. Slices are short under light load, to avoid delaying replies, and
+ * longer when thousands of requests arrive at once. A much smaller fraction would prolong the snapshot, so
+ * more transactions would have to be replayed after a crash.
  */
 const slicePauseMs = 1;
 const sliceTimeFraction = 1 / 6;
@@ -16,8 +16,8 @@ const maxSlicePauseMs = 200;
 
 /*
  * A snapshot also uses half of the time that clients leave unused: it runs for as long as the event loop has
- * been idle. A larger share would keep the disk threads and the clients on a small machine waiting for a core.
- * The event loop handles input after each of these slices.
+ * been idle. A larger share would keep the disk threads and the clients on a small machine waiting for a
+ * core. The event loop handles input after each of these slices.
  */
 const spareSliceMs = 0.25;
 const maxSpareMs = 5;

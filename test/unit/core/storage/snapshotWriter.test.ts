@@ -179,7 +179,7 @@ describe("writeSnapshot", () => {
     ]);
   });
 
-  it("serializes during a write, up to a limit, and closes the file only after that write", async () => {
+  it("serializes during a write, up to a limit, and starts no other write once it is canceled", async () => {
     const disk = await createEmptyDisk();
     const source = new ReplaySource(new RecordingSink(), 0n);
     source.writeNodes = (writer) => {
@@ -210,14 +210,12 @@ describe("writeSnapshot", () => {
       createGzipDeflater,
     ).catch((error: Error) => error.message);
     await new Promise(setImmediate);
-    expect(serializedBytes / 2 ** 20).to.be.within(2, 4);
+    expect(serializedBytes / 2 ** 20).to.be.within(1.5, 3);
     isCanceled = true;
+    expect(isClosed).to.equal(false);
     pendingWrites[0]();
-    await new Promise(setImmediate);
-    expect({ writeCount: pendingWrites.length, isClosed }).to.deep.equal({ writeCount: 2, isClosed: false });
-    pendingWrites[1]();
     expect(await result).to.equal("canceled");
-    expect(isClosed).to.equal(true);
+    expect({ writeCount: pendingWrites.length, isClosed }).to.deep.equal({ writeCount: 1, isClosed: true });
   });
 
   it("syncs a snappy snapshot once for each flush, not for each frame", async () => {
