@@ -372,7 +372,7 @@ describe("LogWriter", () => {
 
     it("leaves no hole if a write lands after an earlier sync has failed", async () => {
       const { writer, disk, fatalErrors, pendingSyncs, write } = await createSlowFixture();
-      const { length } = disk.getFile(directory, "log.1")!;
+      const length = disk.getFile(directory, "log.1")?.length ?? 0;
       await write(1);
       const pendingWrites: (() => void)[] = [];
       disk.onOperation = ({ name }) =>

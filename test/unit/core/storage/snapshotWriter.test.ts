@@ -188,7 +188,7 @@ describe("writeSnapshot", () => {
     };
     const pendingWrites: (() => void)[] = [];
     disk.onOperation = ({ name, bytes }) =>
-      name === "write" && bytes!.length > 1000
+      name === "write" && (bytes?.length ?? 0) > 1000
         ? new Promise((resolve) => pendingWrites.push(resolve))
         : undefined;
     let [serializedBytes, isCanceled, isClosed] = [0, false, false];

@@ -80,7 +80,7 @@ describe("nodeFileSystem", () => {
       const file = await nodeFileSystem.open(join(dir, "log.1"), "wx");
       await write(file, "a", 0);
       expect(syncCount).to.equal(0);
-      await promisify(file.writeAndSync!)(Buffer.from("b"), 1);
+      await promisify(file.writeAndSync ?? expect.fail("writeAndSync is missing"))(Buffer.from("b"), 1);
       expect(syncCount).to.equal(1);
       expect(countDescriptors()).to.equal(2);
       await file.close();

@@ -20,7 +20,8 @@ describe("createSlicePacer", () => {
   /** Returns how many of 100 slices start after a pause, while the event loop idles that long before each. */
   async function countPauses(idleMsPerSlice: number): Promise<number> {
     let [idleTime, pauseCount] = [0, 0];
-    const original = Object.getOwnPropertyDescriptor(performance.nodeTiming, "idleTime")!;
+    const original =
+      Object.getOwnPropertyDescriptor(performance.nodeTiming, "idleTime") ?? expect.fail("no idleTime");
     Object.defineProperty(performance.nodeTiming, "idleTime", { configurable: true, get: () => idleTime });
     const hook = createHook({ init: (_id, type) => void (isCounting && type === "Timeout" && pauseCount++) });
     let isCounting = false;
