@@ -49,10 +49,15 @@ __attribute__((constructor)) static void mapControl(void) {
   close(fd);
 }
 
+// Skips the holes. Copying a log's preallocated space would make the disk so slow that the server would never use
+// O_DSYNC.
 static int copyContents(int sourceFd, int targetFd) {
-  ssize_t count;
-  while ((count = sendfile(targetFd, sourceFd, NULL, 1 << 24)) > 0) continue;
-  return count == 0;
+  for (off_t start = 0; (start = lseek(sourceFd, start, SEEK_DATA)) >= 0;) {
+    off_t end = lseek(sourceFd, start, SEEK_HOLE);
+    if (end < 0) break;
+    if (lseek(targetFd, start, SEEK_SET) < 0 || sendfile(targetFd, sourceFd, &start, end - start) < 0) return 0;
+  }
+  return errno == ENXIO && ftruncate(targetFd, lseek(sourceFd, 0, SEEK_END)) == 0;
 }
 
 // Writes the line "<inode number> <name>" for each file in the directory.
