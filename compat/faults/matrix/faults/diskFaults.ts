@@ -14,6 +14,10 @@ export async function simulatePowerLoss(
   targets: readonly Machine[],
   getPersistedFraction: () => number,
 ): Promise<number> {
+  // A server whose disk seems slow uses fdatasync, which also saves the writes whose O_DSYNC was ignored.
+  await waitUntil("every disk that ignores O_DSYNC has many such writes since its last sync", () =>
+    targets.every(({ disk }) => disk.get("ignoresSyncFlag") === 0 || disk.get("ignoredFlagCount") >= 100),
+  );
   await waitUntil("a log has unsynced bytes", async () => {
     // Block fsync, so that a server that acknowledges writes before syncing them has time to send those acks.
     for (const { disk } of targets) disk.set("isStuck", 1);

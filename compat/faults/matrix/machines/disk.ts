@@ -15,6 +15,7 @@ const controlFields = [
   "stuckCount",
   "failedCount",
   "ignoresSyncFlag",
+  "ignoredFlagCount",
 ] as const;
 type ControlField = (typeof controlFields)[number];
 

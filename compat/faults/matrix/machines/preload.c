@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
-#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +20,7 @@
 
 struct control {
   int32_t syncDelayMs, isStuck, isFailing, keepsSynced, ignoresDirectorySyncs, clockOffsetSeconds;
-  int32_t slowedCount, stuckCount, failedCount, ignoresSyncFlag;
+  int32_t slowedCount, stuckCount, failedCount, ignoresSyncFlag, ignoredFlagCount;
 };
 
 static struct control defaultControl;
@@ -123,6 +122,7 @@ static int applySyncFaults(void) {
 
 static int syncFile(long syscallNumber, int fd) {
   if (!applySyncFaults()) return -1;
+  control->ignoredFlagCount = 0;
   if (control->keepsSynced) saveSyncedCopy(fd);
   return syscall(syscallNumber, fd);
 }
@@ -134,18 +134,13 @@ int fdatasync(int fd) { return syncFile(SYS_fdatasync, fd); }
 ssize_t pwrite64(int fd, const void *bytes, size_t length, off64_t offset) {
   ssize_t count = syscall(SYS_pwrite64, fd, bytes, length, offset);
   if (count <= 0 || (fcntl(fd, F_GETFL) & O_DSYNC) == 0) return count;
+  if (control->ignoresSyncFlag) {
+    __sync_fetch_and_add(&control->ignoredFlagCount, 1);
+    return count;
+  }
   if (!applySyncFaults()) return -1;
   if (control->keepsSynced) saveSyncedWrite(fd, bytes, count, offset);
   return count;
-}
-
-// Ignoring the flag simulates a server that takes an ordinary write for a synced one.
-int open64(const char *path, int flags, ...) {
-  va_list args;
-  va_start(args, flags);
-  int mode = va_arg(args, int);
-  va_end(args);
-  return syscall(SYS_openat, AT_FDCWD, path, control->ignoresSyncFlag ? flags & ~O_DSYNC : flags, mode);
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
