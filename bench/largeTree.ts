@@ -2,15 +2,30 @@
 // Alternates between Zabra and ZooKeeper.
 //
 //   npm run bench:million -- [--nodes 100000,1000000] [--servers zabra,apache] [--launches 3]
+//     [--rounds 1]
+//
+// Each server creates its tree once and is killed. Every round starts from a copy of that data.
 //
 // ZooKeeper gets a 4 GB heap, which is not enough for ten million znodes. For that size, run:
 //
 //   APACHE_JVM=-Xmx12g npm run bench:million -- --nodes 10000000
-import { closeSync, fstatSync, openSync, readdirSync, readSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { execFileSync } from "node:child_process";
+import {
+  closeSync,
+  cpSync,
+  fstatSync,
+  linkSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readSync,
+  rmSync,
+} from "node:fs";
+import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
 import type { LoadClient } from "../src/cli/bench/loadClient.ts";
 import { buildCreateRequest, buildGetRequest, buildSetRequest } from "../src/cli/bench/workloads.ts";
+import { orderForRound } from "./alternatingRuns.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import { Probe, type ProbeResult } from "./probeProcess.ts";
@@ -35,6 +50,7 @@ const { values } = parseArgs({
   options: {
     nodes: { type: "string", default: "100000,1000000" },
     servers: { type: "string", default: "zabra,apache" },
+    rounds: { type: "string", default: "1" },
     launches: { type: "string", default: "3" },
   },
 });
@@ -142,12 +158,26 @@ async function measureSnapshot(record: Recorder, { port, client }: BenchServer, 
   });
 }
 
-async function measure(record: Recorder, name: ServerName, nodeCount: number, dir: string): Promise<void> {
+async function createTree(record: Recorder, name: ServerName, nodeCount: number, dir: string): Promise<void> {
   // Limit the number of snapshots, which would otherwise fill the disk at ten million znodes.
   const snapCount = String(Math.max(100_000, nodeCount / 10));
   const initialServer = await startBenchServer(name, { dir, settings: { snapCount } });
   await measureCreation(record, initialServer, nodeCount);
   await initialServer.kill();
+}
+
+/** Links the snapshots, which no server modifies, and omits the socket that locks the directory. */
+function copyData(sourceDir: string, targetDir: string): void {
+  const filter = (source: string, target: string): boolean => {
+    if (!basename(source).startsWith("snapshot.")) return !lstatSync(source).isSocket();
+    linkSync(source, target);
+    return false;
+  };
+  cpSync(join(sourceDir, "data"), join(targetDir, "data"), { recursive: true, filter });
+  execFileSync("sync");
+}
+
+async function measureRound(record: Recorder, name: ServerName, dir: string): Promise<void> {
   const snapshotsBefore = listSnapshots(dir);
 
   // Use a low snapCount, so that a few writes can trigger a snapshot once the probes are running.
@@ -170,7 +200,7 @@ async function measure(record: Recorder, name: ServerName, nodeCount: number, di
 
 for (const nodeCount of values.nodes.split(",").map(Number)) {
   const results = new Comparison(serverNames);
-  for (const name of serverNames) {
+  const candidates = serverNames.map((name) => {
     const record: Recorder = (phase, measured, client) => {
       const size = phase === "idle" ? "" : `, ${formatCount(nodeCount, "znode")}`;
       const suffix = client === undefined ? "" : `: another ${client}`;
@@ -179,12 +209,18 @@ for (const nodeCount of values.nodes.split(",").map(Number)) {
       for (const [metric, value] of Object.entries(measured) as [MetricName, number][])
         results.record(`${phaseTitles[phase]}${suffix}: ${metrics[metric].title}`, name, value);
     };
-    const dir = createBenchDir();
-    try {
-      await measure(record, name, nodeCount, dir);
-    } finally {
-      rmSync(dir, { recursive: true });
-    }
+    return { name, record, treeDir: createBenchDir() };
+  });
+  try {
+    for (const { name, record, treeDir } of candidates) await createTree(record, name, nodeCount, treeDir);
+    for (let round = 0; round < Number(values.rounds); round++)
+      for (const { name, record, treeDir } of orderForRound(candidates, round)) {
+        const dir = createBenchDir();
+        copyData(treeDir, dir);
+        await measureRound(record, name, dir).finally(() => rmSync(dir, { recursive: true }));
+      }
+  } finally {
+    for (const { treeDir } of candidates) rmSync(treeDir, { recursive: true });
   }
   results.print(`${nodeCount} znodes`);
 }

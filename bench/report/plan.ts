@@ -22,7 +22,7 @@ interface Benchmark {
 
 const loadSmoke = "--rounds 1 --seconds 0.3 --warm-up 0.2";
 
-/** Keep every workload in which Zabra has been slower. Select the others to fit into 80 minutes. */
+/** Keep every workload in which Zabra has been slower. Select the others to fit into 95 minutes. */
 const benchmarks: Readonly<Record<string, Benchmark>> = {
   start: { command: "startup.ts --apache --times 10", smoke: "--times 1", seconds: 20 },
   ordinary: {
@@ -30,44 +30,40 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
       "ordinaryClients.ts --seconds 2 get mix set sessions newcomers pipelined-get pipelined-set " +
       "single-get single-set discovery single-create create",
     smoke: `${loadSmoke} --scale 0.05`,
-    seconds: 630,
+    seconds: 670,
   },
   tls: {
     command: "heavy.ts --seconds 2 tls tls-sessions tls-newcomers",
     smoke: `${loadSmoke} --scale 0.125`,
-    seconds: 200,
+    seconds: 245,
   },
   replicated: {
     command:
       "ordinaryClients.ts --seconds 2 ensemble-mix ensemble-pipelined-set ensemble-single-leader " +
       "ensemble-single-follower ensemble-sustained ensemble-single-create ensemble-create",
     smoke: `${loadSmoke} --sustained-seconds 0.3 --scale 0.05`,
-    seconds: 1000,
+    seconds: 1060,
   },
   "one-core": {
     command: "ordinaryClients.ts --seconds 2 one-core-get one-core-set",
     smoke: `${loadSmoke} --scale 0.05`,
-    seconds: 150,
+    seconds: 170,
   },
-  failover: { command: "failover.ts", smoke: "--rounds 1 --warm-up 0", seconds: 700 },
-  crowded: {
-    command: "ordinaryClients.ts --rounds 3 --seconds 2 --scale 10 get set newcomers discovery",
-    smoke: `${loadSmoke} --scale 0.1`,
-    seconds: 230,
+  failover: { command: "failover.ts", smoke: "--rounds 1 --warm-up 0", seconds: 810 },
+  million: {
+    command: "largeTree.ts --nodes 1000000 --launches 1 --rounds 5",
+    smoke: "--nodes 5000 --rounds 1",
+    seconds: 480,
   },
-  heavy: {
-    command:
-      "heavy.ts --rounds 3 --seconds 2 " +
-      "read-1MB watchers-100KB watchers-1MB clickhouse raftkeeper write-100KB write-1MB ensemble-write-100KB",
-    smoke: `${loadSmoke} --scale 0.125`,
-    seconds: 440,
+  multi: { command: "largeOperations.ts --sizes 1 multi", smoke: "--sizes 0.01", seconds: 6, runs: 3 },
+  large: {
+    command: "largeOperations.ts --sizes 10 tell owner-closes watch-again list multi",
+    smoke: "--sizes 0.1",
+    seconds: 245,
+    runs: 3,
   },
-  lists: { command: "listChildren.ts --rounds 3", smoke: loadSmoke, seconds: 75 },
-  sync: {
-    command: "sync.ts --rounds 3 --count 15000",
-    smoke: "--rounds 1 --count 100 --warm-up 0.2",
-    seconds: 110,
-  },
+  testing: { command: "testServer.ts --rounds 3", smoke: "--rounds 1 --tests 2", seconds: 30 },
+  storm: { command: "reconnectStorm.ts --rounds 3 three", smoke: "--rounds 1 --clients 100", seconds: 110 },
   sessions: {
     command: "sessions.ts --rounds 3 --settle 10 --servers zabra,apache idle",
     smoke: "--rounds 1 --settle 0 --idle 100",
@@ -78,26 +74,29 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     smoke: "--rounds 1 --seconds 1 --settle 0",
     seconds: 75,
   },
-  million: {
-    command: "largeTree.ts --nodes 1000000 --launches 1",
-    smoke: "--nodes 5000",
-    seconds: 105,
-    runs: 5,
-  },
   ensemble: {
     command: "ensemble.ts --rounds 3 behind",
     smoke: "--rounds 1 --behind 1000",
     seconds: 70,
   },
-  storm: { command: "reconnectStorm.ts --rounds 3 three", smoke: "--rounds 1 --clients 100", seconds: 110 },
-  multi: { command: "largeOperations.ts --sizes 1 multi", smoke: "--sizes 0.01", seconds: 6, runs: 3 },
-  large: {
-    command: "largeOperations.ts --sizes 10 tell owner-closes watch-again list multi",
-    smoke: "--sizes 0.1",
-    seconds: 80,
-    runs: 3,
+  sync: {
+    command: "sync.ts --rounds 3 --count 15000",
+    smoke: "--rounds 1 --count 100 --warm-up 0.2",
+    seconds: 110,
   },
-  testing: { command: "testServer.ts --rounds 3", smoke: "--rounds 1 --tests 2", seconds: 30 },
+  crowded: {
+    command: "ordinaryClients.ts --rounds 3 --seconds 2 --scale 10 get set newcomers discovery",
+    smoke: `${loadSmoke} --scale 0.1`,
+    seconds: 230,
+  },
+  lists: { command: "listChildren.ts --rounds 3", smoke: loadSmoke, seconds: 75 },
+  heavy: {
+    command:
+      "heavy.ts --rounds 3 --seconds 2 " +
+      "read-1MB watchers-100KB watchers-1MB clickhouse raftkeeper write-100KB write-1MB ensemble-write-100KB",
+    smoke: `${loadSmoke} --scale 0.125`,
+    seconds: 440,
+  },
 };
 
 export function listSteps(isSmoke: boolean): Step[] {
