@@ -38,7 +38,8 @@ export async function writeLargeSnapshot(
     writeSessions: (writer) => writer.writeInt(0),
     writeAcls: (writer) => writer.writeInt(0),
     writeNodes(writer, maxBytes) {
-      while (writer.length < maxBytes) {
+      const maxLength = writer.length + maxBytes;
+      while (writer.length < maxLength) {
         const path = paths.next().value;
         if (path === undefined) return false;
         const data = path.startsWith("/p") ? value : new Uint8Array(0);

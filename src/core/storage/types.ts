@@ -43,8 +43,8 @@ export interface SnapshotSource {
   writeAcls(writer: JuteWriter): void;
   /**
    * Appends complete node records (ustring path, buffer data, long ACL id, 60 bytes of StatPersisted),
-   * parents first. Stops after roughly `maxBytes` bytes or after `maxNodes` nodes. Returns false if no nodes
-   * remain.
+   * parents first. Stops after appending roughly `maxBytes` bytes or `maxNodes` nodes. Returns false if no
+   * nodes remain.
    */
   writeNodes(writer: JuteWriter, maxBytes: number, maxNodes: number): boolean;
   /** Releases the source when the writer is done with it. */
