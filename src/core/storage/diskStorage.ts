@@ -467,20 +467,23 @@ export class DiskStorage implements ServerStorage {
     const { dirs, snapshot } = this.#options;
     const pacedFromBytes = this.#appendedBytes + unpacedLogBytes;
     const getTargetBytes = (): number => (this.#appendedBytes - pacedFromBytes) * snapshotBytesPerLogByte;
+    const isUnwanted = (): boolean =>
+      (priority !== "required" && this.#isShuttingDown) ||
+      (priority === "background" && this.#snapshotWaiterCount > 0);
+    const throwIfCanceled = (serializedBytes: number): void => {
+      if (isUnwanted() && serializedBytes > maxShortSnapshotBytes) throw new SnapshotCanceledError();
+    };
     const waitForNextSlice: SliceWaiter = (serializedBytes) => {
-      const isUnwanted =
-        (priority !== "required" && this.#isShuttingDown) ||
-        (priority === "background" && this.#snapshotWaiterCount > 0);
-      if (isUnwanted && serializedBytes > maxShortSnapshotBytes) throw new SnapshotCanceledError();
+      throwIfCanceled(serializedBytes);
       return this.#deps.waitForNextSlice(
-        isUnwanted || priority !== "background" || serializedBytes < getTargetBytes(),
+        isUnwanted() || priority !== "background" || serializedBytes < getTargetBytes(),
       );
     };
     const writePromise = write(
       fileSystem,
       dirs.snapshots,
       source,
-      { ...snapshot, getTargetBytes },
+      { ...snapshot, getTargetBytes, throwIfCanceled },
       waitForNextSlice,
       createDeflater,
     );

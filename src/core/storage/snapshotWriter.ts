@@ -27,6 +27,8 @@ export interface SnapshotOptions {
   readonly name?: string;
   /** Returns how many bytes the snapshot should have serialized by now to keep pace with the log. */
   readonly getTargetBytes?: () => number;
+  /** Called before the last write, which with its sync can take seconds on a slow disk. */
+  readonly throwIfCanceled?: (serializedBytes: number) => void;
 }
 
 /**
@@ -111,6 +113,7 @@ export async function prepareSnapshot(
     try {
       await writeSections(output, source, options, waitForNextSlice);
     } finally {
+      output.isEnding = true;
       // The file must not be closed during a write, even if the snapshot was canceled.
       await output.waitUntilWritten();
     }
@@ -143,6 +146,9 @@ async function writeSections(
     nodeLimit = await waitForNextSlice(output.serializedBytes);
     if (writer.length >= minWriteBytes && output.canStartWrite) output.startWrite();
   }
+  output.isEnding = true;
+  await output.waitUntilWritten();
+  options.throwIfCanceled?.(output.serializedBytes);
   const { zxid, digest } = source.getFinalDigest();
   writer.writeString("/");
   output.writeSeal();
@@ -211,6 +217,8 @@ class SnapshotOutput {
   readonly writer = new JuteWriter(256 * 1024);
   /** Whether the last write has succeeded. */
   canStartWrite = true;
+  /** Whether the file is about to be finished or deleted, so that a write needs no sync of its own. */
+  isEnding = false;
   /** The bytes that are being written. */
   readonly #flushed = new JuteWriter(256 * 1024);
   #lastWrite: Promise<void> = Promise.resolve();
@@ -282,7 +290,7 @@ class SnapshotOutput {
     if (this.#deflater !== null) await this.#write(await this.#deflater.push(bytes));
     else if (this.#compression === "snappy") await this.#writeSnappy(bytes);
     else await this.#write(bytes);
-    if (this.#unsyncedBytes < maxUnsyncedBytes) return;
+    if (this.isEnding || this.#unsyncedBytes < maxUnsyncedBytes) return;
     this.#unsyncedBytes = 0;
     await datasync(this.#file);
   }
