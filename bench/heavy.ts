@@ -19,14 +19,13 @@ await measureStandaloneServers([
 ]);
 const tlsReads = { workload: "read", connections: 200 } as const;
 await measureStandaloneServers([{ name: "tls", title: "`getData` over TLS", ...tlsReads }], { hasTls: true });
-// Handshakes share little code with reads, so they get new servers and the longer warm-up of a first
-// workload.
+// Handshakes share little code with reads, so they get new servers and a warm-up of their own.
 await measureStandaloneServers(
   [
     { name: "tls-sessions", title: "New sessions over TLS", workload: "sessions", connections: 16 },
     { name: "tls-newcomers", title: "New sessions over TLS under load", ...tlsReads, newcomers: 16 },
   ],
-  { hasTls: true },
+  { hasTls: true, deployment: "tlsHandshakes" },
 );
 // Each row gets new servers, so that the transaction logs do not add up.
 for (const row of createSizeRows("write", "`setData` of", "write", 6)) await measureStandaloneServers([row]);

@@ -254,7 +254,7 @@ async function measureRow(
 
 export async function measureStandaloneServers(
   allRows: readonly Row[],
-  { hasTls = false, hasOneCore = false } = {},
+  { hasTls = false, deployment = "standalone" }: { hasTls?: boolean; deployment?: Deployment } = {},
 ): Promise<void> {
   const rows = selectRows(allRows);
   if (rows.length === 0) return;
@@ -264,7 +264,7 @@ export async function measureStandaloneServers(
     // With its default backlog of 50, ZooKeeper would drop connection attempts, which then wait for a second.
     const settings = { ...longSessionSettings, clientPortListenBacklog: "4096" };
     const prefix = [
-      ...(hasOneCore ? ["taskset", "-c", "0"] : []),
+      ...(deployment === "oneCore" ? ["taskset", "-c", "0"] : []),
       ...(values["slow-ms"] === "0" ? [] : createSlowDiskPrefix(values["slow-ms"], dir)),
     ];
     started.push({ name, server: await startBenchServer(name, { dir, settings, prefix, hasTls }) });
@@ -279,7 +279,7 @@ export async function measureStandaloneServers(
     await measureRow(
       row,
       candidates.filter(({ name }) => name !== "floor" || row.workload !== "discovery"),
-      hasOneCore ? "oneCore" : "standalone",
+      deployment,
       row === rows[0],
     );
   for (const { server } of started) {

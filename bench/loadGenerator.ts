@@ -1,5 +1,6 @@
 // The load generator of loadComparison.ts. Each server gets its own generator process, so that the open file
 // limit and the garbage collector apply to one server's connections only.
+import { createSecureContext } from "node:tls";
 import { LatencyHistogram, LoadClient, type Address } from "../src/cli/bench/loadClient.ts";
 import { LoadRun } from "../src/cli/bench/loadRun.ts";
 import { isWorkload, type Workload } from "../src/cli/bench/workloads.ts";
@@ -34,11 +35,16 @@ async function churnSessions(
   concurrency: number,
   seconds: number,
 ): Promise<LatencyHistogram> {
+  // Otherwise Node creates a context for each connection, and the generator limits the rate.
+  const address =
+    server.tls === undefined
+      ? server
+      : { ...server, tls: { ...server.tls, secureContext: createSecureContext(server.tls) } };
   const latencies = new LatencyHistogram();
   const deadlineMs = performance.now() + seconds * 1000;
   const runClient = async (): Promise<void> => {
     for (let startMs = performance.now(); startMs < deadlineMs; startMs = performance.now()) {
-      const client = await LoadClient.open(server);
+      const client = await LoadClient.open(address);
       await client.close();
       latencies.record(performance.now() - startMs);
     }

@@ -26,7 +26,7 @@ await measureStandaloneServers(
     { name: "one-core-get", title: "One core, `getData`", workload: "get", connections: 1000 },
     { name: "one-core-set", title: "One core, `setData`", workload: "set", connections: 1000 },
   ],
-  { hasOneCore: true },
+  { deployment: "oneCore" },
 );
 const ensembleSet = { title: "Three servers, `setData`", workload: "set" } as const;
 await measureEnsembles([

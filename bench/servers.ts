@@ -116,6 +116,12 @@ export const tlsSettings = {
   "ssl.clientAuth": "none",
 };
 
+/**
+ * Java and Go clients prefer X25519 to the NIST curves. Node follows the machine's OpenSSL configuration,
+ * which may prefer P-384, and that makes a handshake several times as expensive.
+ */
+const tlsClientOptions = { rejectUnauthorized: false, ecdhCurve: "X25519" };
+
 const maxIdleCpuRatio = 0.1;
 const pollIntervalMs = 200;
 const idleTimeoutMs = 30_000;
@@ -183,7 +189,7 @@ export async function startBenchServer(
   });
   const plainAddress = { host: "127.0.0.1", port: server.port };
   const address = hasTls
-    ? { ...plainAddress, port: await allocatePort(), tls: { rejectUnauthorized: false } }
+    ? { ...plainAddress, port: await allocatePort(), tls: tlsClientOptions }
     : plainAddress;
   server.configure({
     maxClientCnxns: 0,

@@ -4,19 +4,21 @@
 //   npm run bench:ordinary -- --servers apache --warm-up 120 --rounds 0 get
 import { startCpuMeter } from "./servers.ts";
 
-/** What the JIT compilers of a server have to share the cores with. */
-export type Deployment = "standalone" | "oneCore" | "ensemble";
+/** Determines how much code the JIT compilers have to compile, and what they share the cores with. */
+export type Deployment = "standalone" | "tlsHandshakes" | "oneCore" | "ensemble";
 
 /** A later workload needs less time than a server's first, because the workloads share most of their code. */
 type WarmUpSeconds = Readonly<Record<Deployment, readonly [first: number, later: number]>>;
 
 export const jvmWarmUpSeconds: WarmUpSeconds = {
   standalone: [35, 15],
+  tlsHandshakes: [80, 15],
   oneCore: [60, 20],
   ensemble: [60, 15],
 };
 export const nodeWarmUpSeconds: WarmUpSeconds = {
   standalone: [10, 10],
+  tlsHandshakes: [10, 10],
   oneCore: [10, 10],
   ensemble: [10, 10],
 };

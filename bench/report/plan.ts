@@ -35,7 +35,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   tls: {
     command: "heavy.ts --seconds 2 tls tls-sessions tls-newcomers",
     smoke: `${loadSmoke} --scale 0.125`,
-    seconds: 245,
+    seconds: 290,
   },
   replicated: {
     command:
