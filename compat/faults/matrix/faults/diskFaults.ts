@@ -62,6 +62,10 @@ export async function injectDiskFault(
   [controlField, value]: readonly ["syncDelayMs" | "isStuck" | "isFailing", number],
   counterField: "slowedCount" | "stuckCount" | "failedCount",
 ): Promise<number> {
+  // The sync of a snapshot would also meet the fault, so a server that never syncs its log would pass.
+  await waitUntil("the servers sync their logs", () =>
+    targets.every(({ disk }) => disk.get("logSyncCount") > 0),
+  );
   for (const { disk } of targets) disk.set(controlField, value);
   await waitUntil("the fault affects a sync", () => targets.every(({ disk }) => disk.get(counterField) > 0));
   await waitFaultDuration();

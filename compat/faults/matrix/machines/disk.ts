@@ -16,6 +16,7 @@ const controlFields = [
   "failedCount",
   "ignoresSyncFlag",
   "ignoredFlagCount",
+  "logSyncCount",
 ] as const;
 type ControlField = (typeof controlFields)[number];
 

@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
@@ -20,7 +21,7 @@
 
 struct control {
   int32_t syncDelayMs, isStuck, isFailing, keepsSynced, ignoresDirectorySyncs, clockOffsetSeconds;
-  int32_t slowedCount, stuckCount, failedCount, ignoresSyncFlag, ignoredFlagCount;
+  int32_t slowedCount, stuckCount, failedCount, ignoresSyncFlag, ignoredFlagCount, logSyncCount;
 };
 
 static struct control defaultControl;
@@ -104,8 +105,15 @@ static void saveSyncedWrite(int fd, const void *bytes, ssize_t count, off_t offs
   pthread_mutex_unlock(&copyMutex);
 }
 
-// Delays a sync. Returns false, with errno set, if the sync must fail.
-static int applySyncFaults(void) {
+static int isTransactionLog(int fd) {
+  char linkPath[64], path[PATH_MAX] = "";
+  snprintf(linkPath, sizeof linkPath, "/proc/self/fd/%d", fd);
+  return readlink(linkPath, path, sizeof path - 1) > 0 && strstr(path, "/version-2/log.") != NULL;
+}
+
+// Counts and delays a sync. Returns false, with errno set, if the sync must fail.
+static int applySyncFaults(int fd) {
+  if (isTransactionLog(fd)) __sync_fetch_and_add(&control->logSyncCount, 1);
   if (control->syncDelayMs > 0) {
     usleep(control->syncDelayMs * 1000);
     __sync_fetch_and_add(&control->slowedCount, 1);
@@ -121,7 +129,7 @@ static int applySyncFaults(void) {
 }
 
 static int syncFile(long syscallNumber, int fd) {
-  if (!applySyncFaults()) return -1;
+  if (!applySyncFaults(fd)) return -1;
   control->ignoredFlagCount = 0;
   if (control->keepsSynced) saveSyncedCopy(fd);
   return syscall(syscallNumber, fd);
@@ -138,7 +146,7 @@ ssize_t pwrite64(int fd, const void *bytes, size_t length, off64_t offset) {
     __sync_fetch_and_add(&control->ignoredFlagCount, 1);
     return count;
   }
-  if (!applySyncFaults()) return -1;
+  if (!applySyncFaults(fd)) return -1;
   if (control->keepsSynced) saveSyncedWrite(fd, bytes, count, offset);
   return count;
 }
