@@ -148,7 +148,7 @@ export const injectedBugs: Readonly<Record<string, InjectedBug>> = {
     },
   },
   unguardedReads: {
-    fault: "pausedLeaderPlainReads",
+    fault: "abandonedLeaderPlainReads",
     failingColumns: ["register"],
     settings: { "zabra.linearizableReads": "false" },
   },

@@ -44,20 +44,27 @@ function healLinks({ cluster }: FaultContext): void {
   cluster.hosts.heal();
 }
 
+const abandonedLeader: Fault = {
+  requiredCommands: ["nft"],
+  // The old leader must not step down before the other members finish their election, even on a slow
+  // machine.
+  settings: { syncLimit: "20" },
+  ...createLeaderPartition(
+    ({ cluster, leader }) =>
+      cluster.getMembersExcept(leader).forEach((member) => resetConnections(member, leader)),
+    ({ cluster }) => cluster.members.forEach(clearRules),
+  ),
+};
+
 /** Network faults between members. Clients can reach every member at all times. */
 export const networkFaults: Faults = {
   cutOffLeader: createLeaderPartition(({ cluster, leader }) => cluster.hosts.isolate([leader.sid])),
   cutOffFollower: createFollowerPartition(({ cluster, follower }) => cluster.hosts.isolate([follower.sid])),
-  abandonedLeader: {
-    requiredCommands: ["nft"],
-    // The old leader must not step down before the other members finish their election, even on a slow
-    // machine.
-    settings: { syncLimit: "20" },
-    ...createLeaderPartition(
-      ({ cluster, leader }) =>
-        cluster.getMembersExcept(leader).forEach((member) => resetConnections(member, leader)),
-      ({ cluster }) => cluster.members.forEach(clearRules),
-    ),
+  abandonedLeader,
+  abandonedLeaderPlainReads: {
+    ...abandonedLeader,
+    settings: { ...abandonedLeader.settings, "zabra.linearizableReads": "true" },
+    shouldReadWithoutSync: true,
   },
   unheardLeader: createLeaderPartition(({ cluster, leader }) =>
     cluster.members.forEach(({ sid }) => cluster.hosts.blockLink(leader.sid, sid)),
