@@ -130,7 +130,7 @@ function wrap(text: string): string {
     const line = lines[lines.length - 1];
     if (line === "") lines[lines.length - 1] = word;
     else if (line.length + 1 + word.length <= maxColumns) lines[lines.length - 1] = `${line} ${word}`;
-    else lines.push(word);
+    else lines.push(text.startsWith("- ") ? `  ${word}` : word);
   }
   return lines.join("\n");
 }

@@ -100,8 +100,8 @@ const slashByte = 0x2f;
 
 /**
  * A znode in a snapshot. A single instance is reused for all znodes, so callers must copy anything they
- * retain. Views and strings are created on demand, because creating them eagerly took a fifth of the load
- * time.
+ * retain. Views and strings are created on demand, because creating them eagerly would take a fifth of the
+ * load time.
  */
 export class SnapshotNode {
   pathOffset = 0;
