@@ -27,7 +27,7 @@ export interface SnapshotOptions {
   readonly name?: string;
   /** Returns how many bytes the snapshot should have serialized by now to keep pace with the log. */
   readonly getTargetBytes?: () => number;
-  /** Called before the last write, which with its sync can take seconds on a slow disk. */
+  /** Called before each write and sync, because serialization can be seconds ahead of a slow disk. */
   readonly throwIfCanceled?: (serializedBytes: number) => void;
 }
 
@@ -104,16 +104,11 @@ export async function prepareSnapshot(
   let bytes = 0;
   let uncompressedBytes = 0;
   const stagedFile = await stageFile(fileSystem, directory, `${directory}/${name}`, async (file) => {
-    const output = new SnapshotOutput(
-      file,
-      options.compression,
-      options.compression === "gz" ? createDeflater() : null,
-    );
+    const output = new SnapshotOutput(file, options, options.compression === "gz" ? createDeflater() : null);
     await output.start();
     try {
       await writeSections(output, source, options, waitForNextSlice);
     } finally {
-      output.isEnding = true;
       // The file must not be closed during a write, even if the snapshot was canceled.
       await output.waitUntilWritten();
     }
@@ -147,8 +142,6 @@ async function writeSections(
     if (writer.length >= minWriteBytes && output.canStartWrite) output.startWrite();
   }
   output.isEnding = true;
-  await output.waitUntilWritten();
-  options.throwIfCanceled?.(output.serializedBytes);
   const { zxid, digest } = source.getFinalDigest();
   writer.writeString("/");
   output.writeSeal();
@@ -217,13 +210,13 @@ class SnapshotOutput {
   readonly writer = new JuteWriter(256 * 1024);
   /** Whether the last write has succeeded. */
   canStartWrite = true;
-  /** Whether the file is about to be finished or deleted, so that a write needs no sync of its own. */
+  /** Whether all znodes are serialized, so that the remaining writes can share the final sync. */
   isEnding = false;
   /** The bytes that are being written. */
   readonly #flushed = new JuteWriter(256 * 1024);
   #lastWrite: Promise<void> = Promise.resolve();
   readonly #file: FileHandle;
-  readonly #compression: SnapshotCompression;
+  readonly #options: SnapshotOptions;
   readonly #deflater: Deflater | null;
   #checksum = 1;
   /** Number of bytes in `writer` that are already included in the checksum. */
@@ -232,9 +225,9 @@ class SnapshotOutput {
   #position = 0;
   #unsyncedBytes = 0;
 
-  constructor(file: FileHandle, compression: SnapshotCompression, deflater: Deflater | null) {
+  constructor(file: FileHandle, options: SnapshotOptions, deflater: Deflater | null) {
     this.#file = file;
-    this.#compression = compression;
+    this.#options = options;
     this.#deflater = deflater;
   }
 
@@ -244,7 +237,7 @@ class SnapshotOutput {
   }
 
   async start(): Promise<void> {
-    if (this.#compression === "snappy") await this.#write(snappyHeader);
+    if (this.#options.compression === "snappy") await this.#write(snappyHeader);
   }
 
   #updateChecksum(): void {
@@ -288,9 +281,13 @@ class SnapshotOutput {
 
   async #compressAndWrite(bytes: Uint8Array): Promise<void> {
     if (this.#deflater !== null) await this.#write(await this.#deflater.push(bytes));
-    else if (this.#compression === "snappy") await this.#writeSnappy(bytes);
+    else if (this.#options.compression === "snappy") await this.#writeSnappy(bytes);
     else await this.#write(bytes);
-    if (this.isEnding || this.#unsyncedBytes < maxUnsyncedBytes) return;
+    if (!this.isEnding && this.#unsyncedBytes >= maxUnsyncedBytes) await this.#sync();
+  }
+
+  async #sync(): Promise<void> {
+    this.#options.throwIfCanceled?.(this.serializedBytes);
     this.#unsyncedBytes = 0;
     await datasync(this.#file);
   }
@@ -307,6 +304,7 @@ class SnapshotOutput {
 
   async #write(bytes: Uint8Array): Promise<void> {
     if (bytes.length === 0) return;
+    this.#options.throwIfCanceled?.(this.serializedBytes);
     const position = this.#position;
     this.#position += bytes.length;
     await new Promise<void>((resolve, reject) => {
@@ -318,6 +316,6 @@ class SnapshotOutput {
   async finish(): Promise<void> {
     assert(this.writer.length === 0, "snapshot finished with unflushed data");
     if (this.#deflater !== null) await this.#write(await this.#deflater.end());
-    await datasync(this.#file);
+    await this.#sync();
   }
 }

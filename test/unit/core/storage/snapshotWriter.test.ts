@@ -218,36 +218,37 @@ describe("writeSnapshot", () => {
     expect({ writeCount: pendingWrites.length, isClosed }).to.deep.equal({ writeCount: 1, isClosed: true });
   });
 
-  it("can be canceled while its last znodes wait for a write, and then starts no sync", async () => {
-    const disk = await createEmptyDisk();
-    const source = new ReplaySource(new RecordingSink(), 0n);
-    source.writeNodes = (writer) => {
-      writer.writeBytes(new Uint8Array(512 * 1024));
-      return ++source.sliceCount < 3;
-    };
-    const operations: string[] = [];
-    let [isCanceled, finishWrite] = [false, (): void => undefined];
-    disk.onOperation = ({ name, bytes }) => {
-      if (isCanceled) return void operations.push(name);
-      return (bytes?.length ?? 0) > 1000 ? new Promise((resolve) => (finishWrite = resolve)) : undefined;
-    };
-    const throwIfCanceled = (): void => {
-      if (isCanceled) throw new Error("canceled");
-    };
-    const result = writeSnapshot(
-      disk,
-      directory,
-      source,
-      { ...uncompressedOptions, throwIfCanceled },
-      () => new Promise((resolve) => setImmediate(resolve, 1)),
-      createGzipDeflater,
-    ).catch((error: Error) => error.message);
-    while (source.sliceCount < 3) await new Promise(setImmediate);
-    isCanceled = true;
-    finishWrite();
-    expect(await result).to.equal("canceled");
-    expect(operations).to.deep.equal(["remove"]);
-  });
+  for (const compression of ["none", "snappy"] as const)
+    it(`starts no write or sync after a late cancellation with compression=${compression}`, async () => {
+      const disk = await createEmptyDisk();
+      const source = new ReplaySource(new RecordingSink(), 0n);
+      source.writeNodes = (writer) => {
+        writer.writeBytes(randomBytes(512 * 1024));
+        return ++source.sliceCount < 3;
+      };
+      const operations: string[] = [];
+      let [isCanceled, finishWrite] = [false, (): void => undefined];
+      disk.onOperation = ({ name, bytes }) => {
+        if (isCanceled) return void operations.push(name);
+        return (bytes?.length ?? 0) > 1000 ? new Promise((resolve) => (finishWrite = resolve)) : undefined;
+      };
+      const throwIfCanceled = (): void => {
+        if (isCanceled) throw new Error("canceled");
+      };
+      const result = writeSnapshot(
+        disk,
+        directory,
+        source,
+        { ...uncompressedOptions, compression, throwIfCanceled },
+        () => new Promise((resolve) => setImmediate(resolve, 1)),
+        createGzipDeflater,
+      ).catch((error: Error) => error.message);
+      while (source.sliceCount < 3) await new Promise(setImmediate);
+      isCanceled = true;
+      finishWrite();
+      expect(await result).to.equal("canceled");
+      expect(operations).to.deep.equal(["remove"]);
+    });
 
   for (const compression of ["none", "snappy"] as const)
     it(`syncs each large write once with compression=${compression}`, async () => {
