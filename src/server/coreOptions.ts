@@ -102,7 +102,7 @@ export function buildAuthSettings({ auth }: ServerConfig, isSaslEnabled: boolean
   const registeredProviders: RegisteredProvider[] = [...auth.schemes]
     .filter((scheme) => scheme !== "ip" && scheme !== "digest")
     .map((scheme) => ({
-      key: `authProvider.${scheme}`,
+      key: auth.settingByScheme.get(scheme) ?? `authProvider.${scheme}`,
       className: authProviderPackage + providerClassByScheme[scheme],
     }));
   return {

@@ -14,6 +14,8 @@ export interface AuthConfig {
    * x509 (with TLS).
    */
   readonly schemes: ReadonlySet<AuthProviderScheme>;
+  /** The `authProvider.*` setting that enables each scheme, for error messages. */
+  readonly settingByScheme: ReadonlyMap<AuthProviderScheme, string>;
   /** Java name of the hash algorithm, such as SHA1 or SHA-256. */
   readonly digestAlg: string;
   /** `-Dfile.encoding`, the charset in which digest credentials are decoded. */
@@ -64,12 +66,13 @@ export interface CertificatePorts {
 
 /** Reads the ACL and authentication settings. */
 export function buildAuthConfig(settings: Settings, ports: CertificatePorts): AuthConfig {
-  const schemes = readProviderSchemes(settings, ports.hasSecureClientPort);
+  const { schemes, settingByScheme } = readProviderSchemes(settings, ports.hasSecureClientPort);
   if (ports.hasOtherTlsPort) schemes.add("x509");
   return {
     skipAcl: settings.isSetToYes("skipACL"),
     enableEagerAclCheck: settings.getBoolean("enableEagerACLCheck"),
     schemes,
+    settingByScheme,
     digestAlg: settings.getString("DigestAuthenticationProvider.digestAlg"),
     fileEncoding: readFileEncoding(settings),
     superDigest: settings.getString("DigestAuthenticationProvider.superDigest"),
@@ -101,7 +104,11 @@ function readFileEncoding(settings: Settings): string | undefined {
  * skipped with a warning, because some distributions configure their own plugins. Startup fails only if
  * another setting requires the missing scheme.
  */
-function readProviderSchemes(settings: Settings, hasSecurePort: boolean): Set<AuthProviderScheme> {
+function readProviderSchemes(
+  settings: Settings,
+  hasSecurePort: boolean,
+): { schemes: Set<AuthProviderScheme>; settingByScheme: Map<AuthProviderScheme, string> } {
+  const settingByScheme = new Map<AuthProviderScheme, string>();
   const schemes = new Set<AuthProviderScheme>(["ip"]);
   if (settings.getBoolean("DigestAuthenticationProvider.enabled")) schemes.add("digest");
   const prefix = "zookeeper.authProvider.";
@@ -111,7 +118,10 @@ function readProviderSchemes(settings: Settings, hasSecurePort: boolean): Set<Au
     const name = `authProvider.${property.slice(prefix.length)}` as const;
     const scheme = findProviderScheme(value);
     if (scheme === undefined) {
-      const supportedClasses = [...SCHEME_BY_CLASS.keys()].join(", ");
+      // The key provider is recognized only so that a server does not start without its protection.
+      const supportedClasses = [...SCHEME_BY_CLASS.keys()]
+        .filter((className) => SCHEME_BY_CLASS.get(className) !== "key")
+        .join(", ");
       settings.notices.warn(
         `${describeSetting(name, settings.find(name))}: this authentication provider is not supported, ` +
           "so credentials and ACLs that use it are not applied",
@@ -122,12 +132,13 @@ function readProviderSchemes(settings: Settings, hasSecurePort: boolean): Set<Au
     configuredProviders.add(property.slice(prefix.length));
     settings.recordEffective(name, value);
     schemes.add(scheme);
+    settingByScheme.set(scheme, name);
   }
   if (hasSecurePort) addTlsScheme(settings, configuredProviders, schemes);
   // Defining users with `sasl.user.*` implicitly enables the sasl scheme.
   if ([...settings.properties.keys()].some((property) => property.startsWith(saslUserPrefix)))
     schemes.add("sasl");
-  return schemes;
+  return { schemes, settingByScheme };
 }
 
 function addTlsScheme(

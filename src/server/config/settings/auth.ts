@@ -9,9 +9,9 @@ export const authSettings = {
     description:
       "Enables an additional scheme. `X` is any name. The value is `org.apache.zookeeper.server.auth.` " +
       "followed by `SASLAuthenticationProvider`, `X509AuthenticationProvider`, " +
-      "`EnsembleAuthenticationProvider`, `KeyAuthenticationProvider`, `DigestAuthenticationProvider` or " +
-      "`IPAuthenticationProvider`. Any other class causes a warning, or an error if `enforce.auth.schemes` " +
-      "or `ssl.authProvider` needs it.",
+      "`EnsembleAuthenticationProvider`, `DigestAuthenticationProvider` or `IPAuthenticationProvider`. " +
+      "The server does not start with `KeyAuthenticationProvider`. Any other class causes a warning, or " +
+      "an error if `enforce.auth.schemes` or `ssl.authProvider` needs it.",
   },
   "enforce.auth.enabled": {
     kind: "prop",

@@ -6,6 +6,7 @@ import type { ConfigInput } from "../../../../src/server/config/defaultsAndOverr
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import { loadClientKerberosOptions } from "../../../../src/server/config/saslAndJaasConfig.ts";
 import type { ServerConfig } from "../../../../src/server/config/serverConfig.ts";
+import { buildAuthSettings } from "../../../../src/server/coreOptions.ts";
 import { ExitCode } from "../../../../src/util/exitCodes.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 import { join } from "../../../harness/portablePaths.ts";
@@ -42,6 +43,17 @@ describe("loadConfig", () => {
     const entries = [{ key: "clientPort", value: "2181", origin: "server.cfg line 1" }];
     const { config } = loadConfig({ entries, overrides: { memory: true } });
     expect(getClientClaims(config)[0].setting).to.equal("server.cfg line 1: clientPort=2181");
+  });
+
+  it("keeps the name of an authProvider setting for error messages", () => {
+    const className = "org.apache.zookeeper.server.auth.KeyAuthenticationProvider";
+    const { registeredProviders } = buildAuthSettings(load(`authProvider.1=${className}`).config, false);
+    expect(registeredProviders).to.deep.equal([{ key: "authProvider.1", className }]);
+  });
+
+  it("suggests only the provider classes with which a server starts", () => {
+    const [warning] = load("authProvider.1=my.Provider").warnings;
+    expect(warning).to.include("SASLAuthenticationProvider").and.not.include("KeyAuthenticationProvider");
   });
 
   describe("with a secure client port in server.N", () => {
