@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { enterNamespace } from "../../harness/networkNamespaces.ts";
-import { repoRoot, zabraBin } from "../../harness/paths.ts";
+import { controlVersion, repoRoot, zabraBin } from "../../harness/paths.ts";
 import { readCodeBlocks, readCommands, type ManualCommand } from "./commands.ts";
 import { checkSecurityGuide } from "./securing.ts";
 import { waitForAdminServer } from "./shell.ts";
@@ -44,14 +44,16 @@ const operatorPages = [
   "docs/reference/health-checks.md",
 ];
 
+// Download the clients first, because the namespace has no network.
+const pythonEnv = execFileSync(join(repoRoot, "compat/clients/python/environment"), {
+  encoding: "utf8",
+}).trim();
+execFileSync(join(repoRoot, "compat/clients/java/client-jars"), [controlVersion]);
 enterNamespace();
 const dir = mkdtempSync(join(tmpdir(), "zabra-manual-"));
 const binDir = join(dir, "bin");
 mkdirSync(binDir);
 symlinkSync(zabraBin, join(binDir, "zabra"));
-const pythonEnv = execFileSync(join(repoRoot, "compat/clients/python/environment"), {
-  encoding: "utf8",
-}).trim();
 const env = { ...process.env, PATH: `${binDir}:${pythonEnv}/bin:${process.env["PATH"]}` };
 // Makes curl fail on an HTTP error even if an example omits -f.
 writeFileSync(join(dir, ".curlrc"), "fail\n");
