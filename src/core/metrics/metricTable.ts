@@ -215,7 +215,7 @@ export const throttleMetrics = {
     description: "Requests rejected by the limit on large requests.",
   }),
   staleRequests: define("counter", "stale_requests", "zk3.9", {
-    description: "Requests that became stale in the throttle's queue.",
+    description: "Stale requests that the throttle passed on instead of dropping them.",
     collisionRank: 1,
   }),
   staleRequestsDropped: define("counter", "stale_requests_dropped", "zk3.9", {
