@@ -50,6 +50,10 @@ const SCHEME_BY_CLASS: ReadonlyMap<string, AuthProviderScheme> = new Map([
   ["KeyAuthenticationProvider", "key"],
 ]);
 
+/** The key provider is recognized only so that a server does not start without its protection. */
+const supportedProviders = [...SCHEME_BY_CLASS].filter(([, scheme]) => scheme !== "key");
+const supportedSchemes: readonly string[] = supportedProviders.map(([, scheme]) => scheme);
+
 /** Returns the scheme of a provider class, or undefined if Zabra does not implement the class. */
 export function findProviderScheme(className: string): AuthProviderScheme | undefined {
   return className.startsWith(AUTH_PACKAGE)
@@ -118,10 +122,7 @@ function readProviderSchemes(
     const name = `authProvider.${property.slice(prefix.length)}` as const;
     const scheme = findProviderScheme(value);
     if (scheme === undefined) {
-      // The key provider is recognized only so that a server does not start without its protection.
-      const supportedClasses = [...SCHEME_BY_CLASS.keys()]
-        .filter((className) => SCHEME_BY_CLASS.get(className) !== "key")
-        .join(", ");
+      const supportedClasses = supportedProviders.map(([className]) => className).join(", ");
       settings.notices.warn(
         `${describeSetting(name, settings.find(name))}: this authentication provider is not supported, ` +
           "so credentials and ACLs that use it are not applied",
@@ -182,7 +183,9 @@ function readEnforceAuthSettings(
       throw settings.createError(
         name,
         `no authentication provider is configured for the scheme "${missingScheme}"`,
-        `add authProvider.${missingScheme || "<name>"}`,
+        supportedSchemes.includes(missingScheme)
+          ? `add authProvider.${missingScheme}`
+          : `use one of the schemes ${supportedSchemes.join(", ")}`,
       );
     }
   }

@@ -56,6 +56,17 @@ describe("loadConfig", () => {
     expect(warning).to.include("SASLAuthenticationProvider").and.not.include("KeyAuthenticationProvider");
   });
 
+  it("suggests a provider only for an enforced scheme that Zabra supports", () => {
+    for (const [scheme, hint] of [
+      ["sasl", "add authProvider.sasl"],
+      ["key", "use one of the schemes ip, digest, x509, sasl, ensemble"],
+    ])
+      expect(() => load(`enforce.auth.enabled=true\nenforce.auth.schemes=${scheme}`)).to.throw(
+        ZabraError,
+        hint,
+      );
+  });
+
   describe("with a secure client port in server.N", () => {
     beforeEach(() => {
       mkdirSync(join(dir, "data"));
