@@ -37,13 +37,13 @@ const snapshotBytesPerLogByte = 2;
 /** Replaying this much takes about a second, which is not worth delaying clients for. */
 const unpacedLogBytes = 64 * 1024 * 1024;
 
-/** A snapshot of up to this size is never canceled, because finishing it takes only milliseconds. */
+/** A snapshot of up to this size is never canceled, because it is normally finished in milliseconds. */
 const maxShortSnapshotBytes = 1024 * 1024;
 
 /**
  * - `background`: throttled, and canceled by `drain`, `drainLog` or a shutdown.
  * - `awaited`: runs at full speed, and is canceled by a shutdown.
- * - `required`: runs at full speed, and is never canceled.
+ * - `required`: runs at full speed, and is never canceled, because no other file holds its data.
  */
 type SnapshotPriority = "background" | "awaited" | "required";
 
@@ -112,10 +112,9 @@ export interface ServerStorage extends TxnLog {
   flushIfDue(): boolean;
   /**
    * Writes a snapshot incrementally while logging continues in a new file. Returns false if another snapshot
-   * is in progress, or if the snapshot was canceled. The snapshot runs at low priority unless `isAwaited` is
-   * true.
+   * is in progress, or if the snapshot was canceled. The default priority is `awaited`.
    */
-  takeSnapshot(source: SnapshotSource, isAwaited?: boolean): Promise<boolean>;
+  takeSnapshot(source: SnapshotSource, priority?: SnapshotPriority): Promise<boolean>;
   /**
    * Writes an explicitly requested snapshot at low priority, after any snapshot in progress completes.
    * `source` is called when writing starts. Resolves to null for in-memory storage.
@@ -391,13 +390,13 @@ export class DiskStorage implements ServerStorage {
     return this.#logWriter.lastZxid > (this.#snapshotZxid ?? 0n);
   }
 
-  async takeSnapshot(source: SnapshotSource, isAwaited = true): Promise<boolean> {
+  async takeSnapshot(source: SnapshotSource, priority: SnapshotPriority = "awaited"): Promise<boolean> {
     if (this.#pendingSnapshot !== null) {
       source.end();
       return false;
     }
     try {
-      await this.#writeSnapshot(source, isAwaited ? "awaited" : "background");
+      await this.#writeSnapshot(source, priority);
       return true;
     } catch (error) {
       if (!(error instanceof SnapshotCanceledError)) throw error;

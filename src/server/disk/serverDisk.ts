@@ -307,7 +307,7 @@ export class ServerDisk implements StorageListener {
     const { core } = this.#stateMachines;
     if (core === null || this.#lifecycle.hasFailed) return;
     const zxid = formatHex(core.lastProcessedZxid);
-    const snapshot = this.storage.takeSnapshot(core.createSnapshotSource(), false);
+    const snapshot = this.storage.takeSnapshot(core.createSnapshotSource(), "background");
     await this.#timeSnapshot(core.metrics, snapshot);
     if (await snapshot) this.#log.debug({ zxid }, "snapshot written");
   }

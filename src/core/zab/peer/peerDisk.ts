@@ -137,7 +137,7 @@ export class PeerDisk {
     );
     await this.#storage.drain();
     const { tree, timeouts, lastZxid } = this.#data;
-    await this.#storage.takeSnapshot(tree.createSnapshot(lastZxid, timeouts));
+    await this.#storage.takeSnapshot(tree.createSnapshot(lastZxid, timeouts), "required");
   }
 
   /** Reads the persisted committed zxid and passes it to `done`. Passes null if the file cannot be read. */

@@ -41,7 +41,7 @@ export class ScriptedLeader {
       if (!driver.isSnapshotDue) continue;
       driver.isSnapshotDue = false;
       const { tree, lastZxid, timeouts } = member.data;
-      driver.spawn(member.storage.takeSnapshot(tree.createSnapshot(lastZxid, timeouts), false));
+      driver.spawn(member.storage.takeSnapshot(tree.createSnapshot(lastZxid, timeouts), "background"));
     }
     this.#trace(`proposed up to ${toHex(this.#tip.zxid)}`);
   }

@@ -106,16 +106,16 @@ class PaddingSource extends ModelSnapshotSource {
 }
 
 describe("DiskStorage with a long snapshot", () => {
-  for (const [method, isAwaited] of [
-    ["drain", false],
-    ["close", false],
-    ["close", true],
+  for (const [method, priority] of [
+    ["drain", "background"],
+    ["close", "background"],
+    ["close", "awaited"],
   ] as const)
-    it(`cancels ${isAwaited ? "an awaited" : "a background"} snapshot on ${method}() and keeps the log`, async () => {
+    it(`cancels a snapshot with the priority ${priority} on ${method}() and keeps the log`, async () => {
       const { storage, append, model, disk } = await createFixture();
       await storage.takeSnapshot(new ModelSnapshotSource(model));
       append(1n);
-      const snapshot = storage.takeSnapshot(new PaddingSource(model, 4 * mebibyte), isAwaited);
+      const snapshot = storage.takeSnapshot(new PaddingSource(model, 4 * mebibyte), priority);
       await storage[method]();
       expect(await snapshot).to.equal(false);
       expect(storage.lastSnapshotZxid).to.equal(0n);
@@ -123,9 +123,21 @@ describe("DiskStorage with a long snapshot", () => {
       expect((await createFixture(disk)).model.lastZxid).to.equal(1n);
     });
 
+  it("finishes a required snapshot on close()", async () => {
+    const { storage, append, model, disk } = await createFixture();
+    append(1n);
+    const snapshot = storage.takeSnapshot(new PaddingSource(model, 4 * mebibyte), "required");
+    await storage.close();
+    expect(await snapshot).to.equal(true);
+    expect(await listFileNames(disk)).to.include("snapshot.1");
+  });
+
   it("requests a canceled snapshot again with the next transaction", async () => {
     const { storage, append, model, events } = await createFixture();
-    await Promise.all([storage.takeSnapshot(new PaddingSource(model, 4 * mebibyte), false), storage.drain()]);
+    await Promise.all([
+      storage.takeSnapshot(new PaddingSource(model, 4 * mebibyte), "background"),
+      storage.drain(),
+    ]);
     append(1n);
     append(2n);
     expect(events).to.deep.equal(["due"]);
@@ -135,12 +147,12 @@ describe("DiskStorage with a long snapshot", () => {
     const { storage, model } = await createFixture();
     const createSource = (): PaddingSource => new PaddingSource(model, 2 * mebibyte);
     const [, queuedResult] = await Promise.all([
-      storage.takeSnapshot(createSource(), false),
+      storage.takeSnapshot(createSource(), "background"),
       storage.takeNextSnapshot(createSource).catch(String),
       storage.drain(),
     ]);
     expect(queuedResult).to.include("canceled by an election");
-    expect(await storage.takeSnapshot(createSource(), false)).to.equal(true);
+    expect(await storage.takeSnapshot(createSource(), "background")).to.equal(true);
   });
 
   it("finishes the final snapshot", async () => {
@@ -159,7 +171,7 @@ describe("DiskStorage with a long snapshot", () => {
       const { storage, model } = await createFixture(new SimulatedDisk(), false, {}, () => {
         for (let bytes = 0; bytes < mebibyte; bytes += txnBytes) storage.append(++zxid, body);
       });
-      await storage.takeSnapshot(new PaddingSource(model, 12 * mebibyte), false);
+      await storage.takeSnapshot(new PaddingSource(model, 12 * mebibyte), "background");
       expect((Number(zxid) * txnBytes) / mebibyte).to.be.within(64, 64 + 12 / 2);
     });
 });
@@ -320,7 +332,7 @@ describe("DiskStorage", () => {
       awaitedFlags,
     } = await createFixture(new SimulatedDisk(), true);
     for (let zxid = 1n; zxid <= 20n; zxid++) append(zxid);
-    const snapshot = storage.takeSnapshot(new ModelSnapshotSource(model), false);
+    const snapshot = storage.takeSnapshot(new ModelSnapshotSource(model), "background");
     while (awaitedFlags.length === 0) await new Promise((resolve) => setImmediate(resolve));
     const drainPromise = storage.drain();
     resumeSnapshot();

@@ -14,9 +14,8 @@ async function setUp(
   const record =
     (name: string) =>
     async (...args: unknown[]) => {
-      calls.push(
-        name === "markComplete" || name === "canServeDiff" ? `${name} ${String(args.at(-1))}` : name,
-      );
+      const hasOption = name === "markComplete" || name === "canServeDiff" || args.at(-1) === "required";
+      calls.push(hasOption ? `${name} ${String(args.at(-1))}` : name);
       if (results[name] instanceof Error) throw results[name];
       return results[name];
     };
@@ -58,10 +57,10 @@ describe("PeerDisk", () => {
       ["hasDeletedFiles", "markComplete false"],
     ],
     [
-      "replaces deleted files before a current epoch",
+      "replaces deleted files before a current epoch, even during a shutdown",
       "current",
       { hasDeletedFiles: true },
-      ["hasDeletedFiles", "drain", "takeSnapshot", "markComplete true"],
+      ["hasDeletedFiles", "drain", "takeSnapshot required", "markComplete true"],
     ],
   ] as const)
     it(title, async () => {
