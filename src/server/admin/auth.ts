@@ -300,7 +300,7 @@ export function createRemoteClientRejection({ superDigest, digestAlg }: AuthConf
   const authHint = "authenticate as the superuser with the header Authorization: digest <user>:<password>";
   const hashHint =
     digestAlg === "SHA1"
-      ? "printf super:<password> | openssl dgst -sha1 -binary | base64"
+      ? "printf %s 'super:<password>' | openssl dgst -sha1 -binary | base64"
       : `base64-encoded ${digestAlg} hash of super:<password>`;
   const settingHint = `DigestAuthenticationProvider.superDigest=super:<hash> in zoo.cfg (hash: ${hashHint})`;
   const hint = superDigest === undefined ? `set ${settingHint} and ${authHint}` : authHint;
