@@ -158,7 +158,7 @@ function describeProbeError(error: unknown): string {
   const text = getErrorCode(error) === "ECONNREFUSED" ? "connection refused" : getErrorMessage(error);
   return error instanceof ResponseTimeoutError
     ? text
-    : `${text}. Is the server running? zabra doctor tells whether it waits for its disk`;
+    : `${text}. Is the server running? Run zabra doctor to check whether it waits for its disk`;
 }
 
 /**
@@ -384,13 +384,10 @@ function parseLeaseDisconnect(value: unknown): LeaseDisconnect | undefined {
 }
 
 function formatAdminHint(admin: ServerConfig["admin"]): string {
-  const setting =
-    admin === null
-      ? "admin.enableServer=true"
-      : !hasFixedPort(admin)
-        ? "a fixed admin.serverPort"
-        : "admin.needClientAuth=false";
-  return `set ${setting} to check whether writes would succeed`;
+  const purpose = "to check whether writes would succeed";
+  if (admin === null) return `set admin.enableServer=true ${purpose}`;
+  if (!hasFixedPort(admin)) return `set a fixed admin.serverPort ${purpose}`;
+  return `set admin.needClientAuth=false ${purpose}, but only if any client may read session IDs and private paths`;
 }
 
 /**

@@ -275,7 +275,10 @@ function describeConnectionError(error: unknown): string {
   if (getErrorCode(error) === "ECONNREFUSED")
     return "refused the connection; check that the server is running with admin.enableServer=true";
   if (getErrorCode(error) === "ECONNRESET")
-    return "closed the connection; check that this is the AdminServer port, and whether it requires HTTPS";
+    return (
+      "closed the connection; check that this is the AdminServer port, and whether it requires HTTPS. If " +
+      "it has rejected a client certificate, its log has the reason"
+    );
   if (/alert certificate required|alert bad certificate/.test(text))
     return "requires a client certificate; specify one with --cert and --key";
   const trustHint = getTrustHint(error);

@@ -33,7 +33,7 @@ export class AdminTls {
       needsFullChain: settings.prefix === "ssl.quorum." && serverOptions.clientAuth === "NEED",
       noClientAuthSetting:
         settings.prefix === "ssl.quorum."
-          ? "admin.needClientAuth=false"
+          ? "admin.needClientAuth=false, which lets any client read session IDs and private paths"
           : `${settings.prefix}need.client.auth=false`,
     });
     this.#storeMonitor = new StoreMonitor(serverOptions, {

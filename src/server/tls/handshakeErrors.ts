@@ -9,7 +9,7 @@ export interface ConnectionInfo {
   /** Names of the stores in use, without the prefix. The defaults are `keyStore` and `trustStore`. */
   readonly keyStoreName?: string;
   readonly trustStoreName?: string;
-  /** For an HTTP port, the setting that allows clients without a certificate. */
+  /** For an HTTP port, the setting that allows clients without a certificate, and any risk in that. */
   readonly noClientAuthSetting?: string | undefined;
 }
 
@@ -194,7 +194,10 @@ function getVerifyErrorHint(code: string, connection: ConnectionInfo): string {
       return (
         `: ${getTrustStoreSetting(connection)} does not contain its issuer; add the CA` +
         (reloadSetting === "" ? "" : ` and restart (unless ${reloadSetting}=true)`) +
-        `, or add intermediates to the ${peer}'s key store`
+        `, or add intermediates to the ${peer}'s key store` +
+        (connection.prefix === "ssl.quorum."
+          ? ". Do not add an application's CA, because the AdminServer and the quorum ports would trust it"
+          : "")
       );
     case "INVALID_CA":
     case "PATH_LENGTH_EXCEEDED":

@@ -232,7 +232,9 @@ describe("zabra healthcheck", () => {
         ...untrustedStoreSettings,
       ]);
       expect(code).to.equal(0);
-      expect(text).to.match(/is running in standalone mode, .*set admin\.needClientAuth=false to check/);
+      expect(text).to.match(
+        /is running in standalone mode, .*set admin\.needClientAuth=false to check.* only if/,
+      );
     } finally {
       await server.stop();
     }

@@ -145,11 +145,12 @@ describe("AdminServer HTTPS", () => {
     await start("admin.forceHttps=true", "admin.needClientAuth=true");
     expect(await server.request("/commands/ruok", tlsOptions).catch(String)).to.be.a("string");
     expect(server.warnings.at(-1)).to.match(
-      /the client did not present a certificate .* set admin\.needClientAuth=false$/,
+      /the client did not present a certificate .* set admin\.needClientAuth=false, which lets any client read/,
     );
     expect(await server.request("/commands/ruok", withClientCert(untrustedCert)).catch(String)).to.be.a(
       "string",
     );
+    expect(server.warnings.at(-1)).to.include("Do not add an application's CA");
     expect(await sendShedCommand(server, withClientCert(operatorCert))).to.deep.equal([
       401,
       "Auth info is missing for the command",
