@@ -9,7 +9,6 @@ const sourceDirs = ["src", "protocol"];
 
 /** The build and the machine that a run measures, as the page describes them. */
 export interface Setup {
-  readonly zabraVersion: string;
   readonly commit: string;
   readonly apacheVersion: string;
   readonly cpuModel: string;
@@ -29,7 +28,6 @@ export function readSetup(): Setup {
   if (javaVersion === undefined) throw new Error("ZooKeeper needs Java; install a JDK and Maven");
   const apacheVersion = process.env["APACHE_VERSION"] ?? controlVersion;
   return {
-    zabraVersion: JSON.parse(readFileSync(join(repoRoot, "package.json"), "utf8")).version,
     commit: `${git("log", "-1", "--format=%h")}${git("status", "--porcelain") === "" ? "" : "-dirty"}`,
     apacheVersion,
     cpuModel: cpus()[0].model,
@@ -48,9 +46,7 @@ export function readSetup(): Setup {
 export function computeFingerprint(setup: Setup, root = repoRoot): string {
   const machineId = existsSync("/etc/machine-id") ? readFileSync("/etc/machine-id", "utf8") : "";
   const machine = [machineId, hostname(), arch(), release(), process.env["BENCH_TMP"] ?? tmpdir()];
-  const hash = createHash("sha256").update(
-    JSON.stringify([{ ...setup, zabraVersion: "", commit: "" }, machine]),
-  );
+  const hash = createHash("sha256").update(JSON.stringify([{ ...setup, commit: "" }, machine]));
   const files = sourceDirs
     .flatMap((dir) => readdirSync(join(root, dir), { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile() && !entry.name.endsWith(".md"))

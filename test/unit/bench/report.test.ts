@@ -137,7 +137,6 @@ describe("the benchmark report", () => {
 
     it("reuses results only for the same sources and the same machine", () => {
       const setup: Setup = {
-        zabraVersion: "1.0.0",
         commit: "a",
         apacheVersion: "3.9.6",
         cpuModel: "model",
