@@ -387,7 +387,7 @@ function formatAdminHint(admin: ServerConfig["admin"]): string {
   const purpose = "to check whether writes would succeed";
   if (admin === null) return `set admin.enableServer=true ${purpose}`;
   if (!hasFixedPort(admin)) return `set a fixed admin.serverPort ${purpose}`;
-  return `set admin.needClientAuth=false ${purpose}, but only if any client may read session IDs and private paths`;
+  return `${purpose}, the AdminServer must be reachable and accept the certificate in ssl.quorum.keyStore`;
 }
 
 /**

@@ -51,8 +51,7 @@ const SCHEME_BY_CLASS: ReadonlyMap<string, AuthProviderScheme> = new Map([
 ]);
 
 /** The key provider is recognized only so that a server does not start without its protection. */
-const supportedProviders = [...SCHEME_BY_CLASS].filter(([, scheme]) => scheme !== "key");
-const supportedSchemes: readonly string[] = supportedProviders.map(([, scheme]) => scheme);
+const supportedClasses = [...SCHEME_BY_CLASS.keys()].filter((name) => SCHEME_BY_CLASS.get(name) !== "key");
 
 /** Returns the scheme of a provider class, or undefined if Zabra does not implement the class. */
 export function findProviderScheme(className: string): AuthProviderScheme | undefined {
@@ -122,11 +121,10 @@ function readProviderSchemes(
     const name = `authProvider.${property.slice(prefix.length)}` as const;
     const scheme = findProviderScheme(value);
     if (scheme === undefined) {
-      const supportedClasses = supportedProviders.map(([className]) => className).join(", ");
       settings.notices.warn(
         `${describeSetting(name, settings.find(name))}: this authentication provider is not supported, ` +
           "so credentials and ACLs that use it are not applied",
-        `supported classes in ${AUTH_PACKAGE}: ${supportedClasses}`,
+        `supported classes in ${AUTH_PACKAGE}: ${supportedClasses.join(", ")}`,
       );
       continue;
     }
@@ -183,9 +181,10 @@ function readEnforceAuthSettings(
       throw settings.createError(
         name,
         `no authentication provider is configured for the scheme "${missingScheme}"`,
-        supportedSchemes.includes(missingScheme)
+        // Enforcing another scheme verifies no credentials.
+        missingScheme === "sasl" || missingScheme === "x509"
           ? `add authProvider.${missingScheme}`
-          : `use one of the schemes ${supportedSchemes.join(", ")}`,
+          : "use the scheme sasl or x509",
       );
     }
   }

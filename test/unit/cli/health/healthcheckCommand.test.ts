@@ -233,7 +233,7 @@ describe("zabra healthcheck", () => {
       ]);
       expect(code).to.equal(0);
       expect(text).to.match(
-        /is running in standalone mode, .*set admin\.needClientAuth=false to check.* only if/,
+        /is running in standalone mode, .*must be reachable and accept the certificate/,
       );
     } finally {
       await server.stop();

@@ -56,10 +56,10 @@ describe("loadConfig", () => {
     expect(warning).to.include("SASLAuthenticationProvider").and.not.include("KeyAuthenticationProvider");
   });
 
-  it("suggests a provider only for an enforced scheme that Zabra supports", () => {
+  it("suggests enforcing only a scheme that verifies credentials", () => {
     for (const [scheme, hint] of [
       ["sasl", "add authProvider.sasl"],
-      ["key", "use one of the schemes ip, digest, x509, sasl, ensemble"],
+      ["key", "use the scheme sasl or x509"],
     ])
       expect(() => load(`enforce.auth.enabled=true\nenforce.auth.schemes=${scheme}`)).to.throw(
         ZabraError,
