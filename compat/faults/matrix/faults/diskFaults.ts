@@ -73,6 +73,8 @@ export async function injectDiskFault(
   return targets.reduce((sum, { disk }) => sum + disk.get(counterField), 0);
 }
 
+const snapshotEnd = Buffer.from([0, 0, 0, 1, 0x2f]);
+
 /** Flips one bit in the middle of a follower's newest log or snapshot while the follower is stopped. */
 function createBitRotFault(kind: "log" | "snapshot", snapCount: string): Fault {
   return {
@@ -80,15 +82,18 @@ function createBitRotFault(kind: "log" | "snapshot", snapCount: string): Fault {
     settings: { snapCount },
     canCorruptSnapshots: kind === "snapshot",
     async inject({ follower, load, waitFaultDuration }) {
-      const getNewestFile = (): string => follower.disk.listFiles(kind).at(-1) ?? "";
       const marker = "entry ";
+      const findFile = (): string | undefined =>
+        follower.disk.listFiles(kind).findLast((path) => {
+          const content = readFileSync(path);
+          // ZooKeeper writes a snapshot under its final name, and does not verify an unfinished one.
+          const isComplete = kind === "log" || content.subarray(-snapshotEnd.length).equals(snapshotEnd);
+          return isComplete && content.includes(marker);
+        });
       await waitFaultDuration();
-      await waitUntil(`a ${kind} contains workload data`, () =>
-        readFileSync(getNewestFile()).includes(marker),
-      );
+      await waitUntil(`a ${kind} contains workload data`, () => findFile() !== undefined);
       await follower.stop();
-      const file =
-        follower.disk.listFiles(kind).findLast((path) => readFileSync(path).includes(marker)) ?? "";
+      const file = findFile() ?? "";
       const bytes = readFileSync(file);
       const offset = bytes.indexOf(marker, (bytes.indexOf(marker) + bytes.lastIndexOf(marker)) >> 1);
       bytes[offset] ^= 1;
