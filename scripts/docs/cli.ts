@@ -58,7 +58,7 @@ const exitCodeMeanings: Readonly<Record<number, string>> & Readonly<Record<ExitC
   33: "The znode does not have the version that `--if-version` names.",
   34: "An ACL denied all or part of a znode command, or authentication failed.",
   35: "No server is available for a znode command.",
-  36: "A znode command received no response to a write, which may or may not have been applied.",
+  36: "A znode command's write got no response or was interrupted, and may or may not have been applied.",
   127: "The last command in `zabra shell` is unknown.",
   129: "SIGHUP interrupted a znode command.",
   130: "A second SIGINT interrupted the server's shutdown, or Ctrl-C interrupted a znode or shell command.",

@@ -49,7 +49,9 @@ const subtreeExitCodes = {
   34: "permission denied for all or part of the subtree, or authentication failed",
 };
 const versionExitCode = { 33: "the znode has another version" };
-const writeExitCode = { 36: "the server did not respond to a write, which may or may not have been applied" };
+const writeExitCode = {
+  36: "a write got no response or was interrupted, and may or may not have been applied",
+};
 
 const inspectionExitCodes = {
   0: "all files were read",

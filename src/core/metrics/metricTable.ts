@@ -29,7 +29,7 @@ export const clientMetrics = {
   minLatency: define("gauge", "min_latency", "zk3.9", { description: "Minimum request latency, in ms." }),
   maxLatency: define("gauge", "max_latency", "zk3.9", { description: "Maximum request latency, in ms." }),
   readlatency: define("percentile summary", "readlatency", "zk3.9", {
-    description: "Latency of reads, in ms.",
+    description: "Time that a read or ping waited, in ms. A read that is answered at once counts as 0.",
   }),
   updatelatency: define("percentile summary", "updatelatency", "zk3.9", {
     description: "Latency of writes from this server's clients, in ms.",
@@ -37,16 +37,18 @@ export const clientMetrics = {
   bytesReceivedCount: define("counter", "bytes_received_count", "zk3.9", {
     description: "Bytes received in requests.",
   }),
-  responseBytes: define("counter", "response_bytes", "zk3.9", { description: "Bytes sent in replies." }),
+  responseBytes: define("counter", "response_bytes", "zk3.9", {
+    description: "Bytes sent in replies, except to pings.",
+  }),
   watchBytes: define("counter", "watch_bytes", "zk3.9", { description: "Bytes sent in watch events." }),
   lastClientResponseSize: define("gauge", "last_client_response_size", "zk3.9", {
-    description: "Size of the last reply, in bytes.",
+    description: "Size of the last reply or watch event, in bytes.",
   }),
   minClientResponseSize: define("gauge", "min_client_response_size", "zk3.9", {
-    description: "Size of the smallest reply, in bytes.",
+    description: "Size of the smallest reply or watch event, in bytes.",
   }),
   maxClientResponseSize: define("gauge", "max_client_response_size", "zk3.9", {
-    description: "Size of the largest reply, in bytes.",
+    description: "Size of the largest reply or watch event, in bytes.",
   }),
   readPerNamespace: define("keyed summary", "read_per_namespace", "zk3.9", {
     description: "Size of reads, in bytes. The key is the top-level znode.",
@@ -136,14 +138,17 @@ export const clientMetrics = {
 /** Each row of `requestTypes` selects one of these counters with its `counterName`. */
 export const requestTypeMetrics = {
   opCountTotal: define("counter", "op_count_total", "zk3.10", {
-    description: "Executed requests of all types.",
+    description:
+      "Executed requests of all types. These counters omit failed writes, unless they are a `multi`.",
     collisionRank: 1,
   }),
   opCountAddWatch: define("counter", "op_count_add_watch", "zk3.10", {
     description: "`addWatch` requests.",
     collisionRank: 1,
   }),
-  opCountCheck: define("counter", "op_count_check", "zk3.10", { description: "`check` requests." }),
+  opCountCheck: define("counter", "op_count_check", "zk3.10", {
+    description: "Always zero, because a `check` is valid only inside a `multi`, which counts once.",
+  }),
   opCountCheckWatches: define("counter", "op_count_check_watches", "zk3.10", {
     description: "`checkWatches` requests.",
   }),
@@ -222,7 +227,7 @@ export const throttleMetrics = {
     description: "Stale requests that were dropped.",
   }),
   staleReplies: define("counter", "stale_replies", "zk3.9", {
-    description: "Replies to stale requests.",
+    description: "Replies that were discarded because the connection had closed.",
     collisionRank: 1,
   }),
 };
@@ -233,7 +238,7 @@ export const treeMetrics = {
     description: "Ephemeral znodes in the tree.",
   }),
   approximateDataSize: define("gauge", "approximate_data_size", "zk3.9", {
-    description: "Total size of all paths and data, in bytes.",
+    description: "Total length of all paths, in characters, plus the size of all data, in bytes.",
   }),
   ttlNodeCreatedCount: define("counter", "ttl_node_created_count", "zk3.10", {
     description: "TTL znodes created.",
@@ -256,13 +261,13 @@ export const treeMetrics = {
     description: "Watches triggered by a `NodeChildrenChanged` event.",
   }),
   deadWatchersQueued: define("counter", "dead_watchers_queued", "zk3.9", {
-    description: "Closed connections whose watches were queued for removal.",
+    description: "Removals of a closed connection's data or child watches that could not finish at once.",
   }),
   deadWatchersCleared: define("counter", "dead_watchers_cleared", "zk3.9", {
-    description: "Closed connections whose watches were removed.",
+    description: "Queued removals of watches that have finished.",
   }),
   deadWatchersCleanerLatency: define("percentile summary", "dead_watchers_cleaner_latency", "zk3.9", {
-    description: "Time to remove the watches of closed connections, in ms.",
+    description: "Time to empty the queue of watch removals, in ms.",
   }),
   addDeadWatcherStallTime: define("counter", "add_dead_watcher_stall_time", "zk3.9", {
     description: "Time spent waiting to queue watches for removal, in ms.",
@@ -383,13 +388,14 @@ export const ensembleMetrics = {
     description: "Time to close a connection between servers, in ms.",
   }),
   learnerProposalReceivedCount: define("counter", "learner_proposal_received_count", "zk3.9", {
-    description: "Proposals received from the leader.",
+    description: "Proposals received from the leader. Followers only.",
   }),
   learnerCommitReceivedCount: define("counter", "learner_commit_received_count", "zk3.9", {
     description: "Commits received from the leader.",
   }),
   proposalLatency: define("percentile summary", "proposal_latency", "zk3.9", {
-    description: "Time from the creation of a transaction to the arrival of its proposal, in ms.",
+    description:
+      "Time from the creation of a transaction to the arrival of its proposal on a follower, in ms.",
   }),
   proposalAckCreationLatency: define("percentile summary", "proposal_ack_creation_latency", "zk3.9", {
     description: "Time from the creation of a transaction to its acknowledgment, in ms.",
@@ -404,10 +410,10 @@ export const ensembleMetrics = {
     description: "Connected followers and observers. Leader only.",
   }),
   syncedFollowers: define("gauge", "synced_followers", "zk3.9", {
-    description: "Followers that are in sync. Leader only.",
+    description: "Followers that are in sync or are synchronizing, with or without a vote. Leader only.",
   }),
   syncedNonVotingFollowers: define("gauge", "synced_non_voting_followers", "zk3.9", {
-    description: "Followers that are in sync but have no vote. Leader only.",
+    description: "Followers without a vote that are in sync or are synchronizing. Leader only.",
   }),
   syncedObservers: define("gauge", "synced_observers", "zk3.9", {
     description: "Observers that replicate from this server. Leader and followers only.",
@@ -429,7 +435,8 @@ export const ensembleMetrics = {
     description: "Time from a proposal until a quorum has acknowledged it, in ms.",
   }),
   ackLatency: define("keyed percentile summary", "ack_latency", "zk3.9", {
-    description: "Sampled time from a proposal to its acknowledgment, in ms. The key is the server ID.",
+    description:
+      "Sampled time from a proposal to an acknowledgment before its commit, in ms. The key is the server ID.",
   }),
   lastProposalSize: define("gauge", "last_proposal_size", "zk3.9", {
     description: "Size of the last proposal, in bytes. Leader only.",
@@ -444,13 +451,14 @@ export const ensembleMetrics = {
     description: "Packets queued for a learner. The key is the server ID.",
   }),
   learnerHandlerQpTimeMs: define("keyed percentile summary", "learner_handler_qp_time_ms", "zk3.9", {
-    description: "Time that a packet waited for a learner, in ms. The key is the server ID.",
+    description:
+      "Time that the oldest packet of a flush waited for a learner, in ms. The key is the server ID.",
   }),
   diffCount: define("counter", "diff_count", "zk3.9", {
-    description: "Learners synchronized with `DIFF` or `TRUNC`.",
+    description: "Synchronizations with `DIFF` or `TRUNC` that have started.",
   }),
   snapCount: define("counter", "snap_count", "zk3.9", {
-    description: "Learners synchronized with a snapshot.",
+    description: "Snapshot transfers to learners that have ended, including failed transfers.",
   }),
   inflightDiffCount: define("summary", "inflight_diff_count", "zk3.9", {
     description: "Concurrent `DIFF` synchronizations.",
@@ -555,7 +563,7 @@ export const pipelineMetrics = {
     description: "Commits waiting in the commit step.",
   }),
   readCommitProcIssued: define("summary", "read_commit_proc_issued", "zk3.9", {
-    description: "Reads issued per batch.",
+    description: "One sample for each read. Every sample is 1.",
     collisionRank: 1,
   }),
   writeCommitProcIssued: define("summary", "write_commit_proc_issued", "zk3.9", {
@@ -642,7 +650,7 @@ export const mntrOnlyMetrics = {
     description: "`standalone`, `leader`, `follower`, `observer` or `read-only`.",
   }),
   peerState: define("text", "peer_state", "zk3.9", {
-    description: "The member's role and Zab phase, such as `leading - broadcast`. Ensemble members only.",
+    description: "The member's role, followed by ` - broadcast`. Ensemble members only.",
   }),
   observerMasterId: define("gauge", "observer_master_id", "zk3.9", {
     description: "The ID of the server from which this observer replicates. Observers only.",

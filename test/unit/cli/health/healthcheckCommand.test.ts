@@ -232,9 +232,7 @@ describe("zabra healthcheck", () => {
         ...untrustedStoreSettings,
       ]);
       expect(code).to.equal(0);
-      expect(text).to.match(
-        /is running in standalone mode, .*must be reachable and accept the certificate/,
-      );
+      expect(text).to.match(/is running in standalone mode, .*must be reachable and accept the certificate/);
     } finally {
       await server.stop();
     }
