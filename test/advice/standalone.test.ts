@@ -343,7 +343,8 @@ describe("advice for a standalone server", function () {
 
   it("keeps all writes if a full volume is purged with the printed command", async () => {
     const more = Array.from({ length: 8 }, (_, i) => `/more${i}`);
-    for (const path of more) await write(dirs, [path], { snapCount: 2 });
+    // Autopurge would delete the old logs at each start.
+    for (const path of more) await write(dirs, [path], { snapCount: 2, "autopurge.purgeInterval": 0 });
     const logCount = listLogs().length;
     await runCommand(formatPurgeCommand(dirs, 3));
     expect(listLogs().length).to.be.lessThan(logCount);
