@@ -84,10 +84,11 @@ export class LeaderBroadcast {
 
   /**
    * A TRUNC or SNAP discards any outstanding proposals that the learner had already logged, so only its new
-   * ACKs count. DIFFERS: ZooKeeper also counts the learner's earlier ACKs.
+   * ACKs count. An observer is no exception, because it may have sent ACKs as a voter. DIFFERS: ZooKeeper
+   * also counts the learner's earlier ACKs.
    */
   onSyncStart(learner: LearnerHandler, committedZxid: bigint): void {
-    if (learner.isParticipant) this.#getServer()?.writePath.onTruncate(learner.sid, committedZxid);
+    this.#getServer()?.writePath.onTruncate(learner.sid, committedZxid);
   }
 
   /**

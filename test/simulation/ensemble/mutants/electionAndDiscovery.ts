@@ -58,8 +58,8 @@ export const electionAndDiscoveryMutants: Mutants = {
   ),
   "general: a leader counts the ACKs of truncated proposals": patch(
     "leader/leaderBroadcast",
-    "if (learner.isParticipant) this.#getServer()",
-    "if (!learner.isParticipant) this.#getServer()",
+    "this.#getServer()?.writePath.onTruncate(learner.sid, committedZxid);",
+    "",
   ),
   "general: a removed leader keeps committing": patch(
     "leader/leaderBroadcast",

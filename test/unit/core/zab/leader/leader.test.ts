@@ -152,6 +152,23 @@ describe("Leader", () => {
     expect(fixture.takePacketSummaries(rejoinedLearner)).to.deep.equal(["UPTODATE -1", "COMMIT 100000002"]);
   });
 
+  it("does not count an ack that a voter has truncated after it reconnected as an observer", () => {
+    const ensemble = startEstablishedLeader();
+    const { fixture, follower } = ensemble;
+    openSession(ensemble);
+    const otherFollower = fixture.addLearner(3n);
+    fixture.write();
+    fixture.send(follower, PacketType.ACK, epochZxid + 2n);
+    fixture.leader.learners.onConnectionLost(follower, "closed");
+    const observer = fixture.connectLearner(2n, false);
+    fixture.send(observer, PacketType.ACKEPOCH, epochZxid + 2n, AckEpoch.encode({ currentEpoch: -1 }));
+    expect(fixture.takePacketSummaries(observer)).to.include("TRUNC 100000001");
+    fixture.core.markLogged(epochZxid + 2n);
+    expect(fixture.takePacketSummaries(otherFollower)).to.deep.equal(["PROPOSAL 100000002"]);
+    fixture.send(otherFollower, PacketType.ACK, epochZxid + 2n);
+    expect(fixture.takePacketSummaries(otherFollower)).to.deep.equal(["COMMIT 100000002"]);
+  });
+
   it("streams a DIFF that is larger than the outbound buffer limit", () => {
     const committedLog = new CommittedLog();
     for (let zxid = 1n; zxid <= 20n; zxid++) committedLog.add({ zxid, data: new Uint8Array(1000) });
