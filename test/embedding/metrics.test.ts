@@ -106,7 +106,7 @@ describe("the Prometheus exporter", () => {
       "# HELP znode_count znode_count",
       "# TYPE znode_count gauge",
       "znode_count",
-      "# HELP zabra_ready Whether a write would currently succeed",
+      "# HELP zabra_ready Whether the server has no health problem that affects writes",
       "# TYPE zabra_ready gauge",
       "zabra_ready",
       "",

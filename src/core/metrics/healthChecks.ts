@@ -126,7 +126,7 @@ export function isReady(codes: readonly string[]): boolean {
   return codes.every((code) => readinessEffectByCode[code as HealthCode] !== "out");
 }
 
-/** Returns whether a write would currently succeed. */
+/** Returns whether no health problem affects writes. */
 export function canAcceptWrites(codes: readonly HealthCode[]): boolean {
   return codes.every((code) => readinessEffectByCode[code] === "writes");
 }

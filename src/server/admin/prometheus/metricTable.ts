@@ -4,7 +4,7 @@ import { define } from "../../../core/metrics/metricDefinition.ts";
 export const healthMetrics = {
   ready: define("gauge", "zabra_ready", "zabra", {
     description: "1 if no health problem affects writes, otherwise 0. This is stricter than `/readyz`.",
-    help: "Whether a write would currently succeed",
+    help: "Whether the server has no health problem that affects writes",
   }),
   role: define("gauge", "zabra_role", "zabra", {
     description:
