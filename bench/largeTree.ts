@@ -10,19 +10,10 @@
 //
 //   APACHE_JVM=-Xmx12g npm run bench:million -- --nodes 10000000
 import { execFileSync } from "node:child_process";
-import {
-  closeSync,
-  cpSync,
-  fstatSync,
-  linkSync,
-  lstatSync,
-  openSync,
-  readdirSync,
-  readSync,
-  rmSync,
-} from "node:fs";
+import { cpSync, linkSync, lstatSync, readdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
+import { isCompleteSnapshot } from "../compat/harness/snapshotFiles.ts";
 import type { LoadClient } from "../src/cli/bench/loadClient.ts";
 import { buildCreateRequest, buildGetRequest, buildSetRequest } from "../src/cli/bench/workloads.ts";
 import { orderForRound } from "./alternatingRuns.ts";
@@ -88,17 +79,7 @@ async function measureLatencyDuring(
     record(phase, { p99Ms, maxMs }, ["reader", "writer"][index]);
 }
 
-/** Returns whether a snapshot file is complete, that is, whether it ends with the "/" trailer. */
-function isCompleteSnapshot(path: string): boolean {
-  const trailer = Buffer.from([0, 0, 0, 1, 0x2f]);
-  const tail = Buffer.alloc(trailer.length);
-  const fd = openSync(path, "r");
-  readSync(fd, tail, 0, tail.length, Math.max(0, fstatSync(fd).size - tail.length));
-  closeSync(fd);
-  return tail.equals(trailer);
-}
-
-/** Lists the complete snapshots. ZooKeeper writes a snapshot directly under its final name. */
+/** Lists the complete snapshots. */
 function listSnapshots(dir: string): string[] {
   const path = join(dir, "data", "version-2");
   return readdirSync(path).filter(

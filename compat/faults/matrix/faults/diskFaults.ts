@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isCompleteSnapshot } from "../../../harness/snapshotFiles.ts";
 import type { Machine } from "../machines/machine.ts";
 import { waitUntil } from "../timeouts.ts";
 import type { Fault, FaultContext, Faults } from "./fault.ts";
@@ -73,8 +74,6 @@ export async function injectDiskFault(
   return targets.reduce((sum, { disk }) => sum + disk.get(counterField), 0);
 }
 
-const snapshotEnd = Buffer.from([0, 0, 0, 1, 0x2f]);
-
 /** Flips one bit in the middle of a follower's newest log or snapshot while the follower is stopped. */
 function createBitRotFault(kind: "log" | "snapshot", snapCount: string): Fault {
   return {
@@ -84,12 +83,11 @@ function createBitRotFault(kind: "log" | "snapshot", snapCount: string): Fault {
     async inject({ follower, load, waitFaultDuration }) {
       const marker = "entry ";
       const findFile = (): string | undefined =>
-        follower.disk.listFiles(kind).findLast((path) => {
-          const content = readFileSync(path);
-          // ZooKeeper writes a snapshot under its final name, and does not verify an unfinished one.
-          const isComplete = kind === "log" || content.subarray(-snapshotEnd.length).equals(snapshotEnd);
-          return isComplete && content.includes(marker);
-        });
+        follower.disk
+          .listFiles(kind)
+          // ZooKeeper does not verify an unfinished snapshot.
+          .filter((path) => kind === "log" || isCompleteSnapshot(path))
+          .findLast((path) => readFileSync(path).includes(marker));
       await waitFaultDuration();
       await waitUntil(`a ${kind} contains workload data`, () => findFile() !== undefined);
       await follower.stop();
