@@ -71,11 +71,7 @@ async function describeRoles(): Promise<string> {
   const responses = await Promise.all(
     members.map((member) => sendFourLetterCommand(member.port, "srvr").catch(() => "")),
   );
-  return responses
-    .map(
-      (response) => `${/^Mode: (.*)$/m.exec(response)?.[1]} ${/^Zxid: 0x(.*)........$/m.exec(response)?.[1]}`,
-    )
-    .join();
+  return responses.map((response) => /^Mode: (.*)$/m.exec(response)?.[1] ?? "not serving").join(", ");
 }
 
 /**
