@@ -152,7 +152,7 @@ simulate/five                | 330 | code | | npm run simulate -- --servers 5 --
 simulate/mixed               | 330 | code | git-history | npm run simulate -- --mixed --count ${scale(600)}
 simulate/recipes             | 330 | code | | SEEDS=${scale(400)} npm test -- test/client-library/recipesUnderFaults.test.ts
 simulate/mutants             | 330 | code | | npm run simulate:mutants
-simulate/coverage            | 330 | code | | npm run simulate:coverage
+simulate/coverage            | 330 | code | | npm run simulate:coverage -- --seeds ${scale(1000)}
 mutants/differential         | 330 | code | ${apache} | npm run compat:mutants
 mutants/conditions           | 120 | code | | npx tsx test/simulation/conditions/mutate.ts
 ${each(diffSeeds, (seed) => `difference/seed-${seed} | ${diffLimit} | code | ${apache} | npm run compat:diff -- --seed ${seed === "random" ? "$RANDOM$RANDOM" : seed} --minutes ${diffMinutes}`)}
