@@ -183,7 +183,7 @@ function readEnforceAuthSettings(
         `no authentication provider is configured for the scheme "${missingScheme}"`,
         // Enforcing another scheme verifies no credentials.
         missingScheme === "sasl" || missingScheme === "x509"
-          ? `add authProvider.${missingScheme}`
+          ? `add authProvider.${missingScheme}=${AUTH_PACKAGE}${missingScheme.toUpperCase()}AuthenticationProvider`
           : "use the scheme sasl or x509",
       );
     }
