@@ -18,7 +18,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: >-
-            {{ $labels.instance }} is running but cannot accept writes:
+            {{ $labels.instance }} has a health problem that affects writes:
             {{- range query (printf "zabra_health_code{job=%q, instance=%q} == 1" $labels.job $labels.instance) }}
             {{ .Labels.code }}
             {{- end }}

@@ -143,7 +143,7 @@ tests:
         alertname: ZooKeeperNotReady
         exp_alerts:
           - exp_labels: { job: zookeeper, instance: "a:1", severity: page }
-            exp_annotations: { summary: "a:1 is running but cannot accept writes: memory_short" }
+            exp_annotations: { summary: "a:1 has a health problem that affects writes: memory_short" }
 
   # One observer in each state, one that is down, and one that compares no ACLs.
   - interval: 15s

@@ -29,7 +29,7 @@ export const clientMetrics = {
   minLatency: define("gauge", "min_latency", "zk3.9", { description: "Minimum request latency, in ms." }),
   maxLatency: define("gauge", "max_latency", "zk3.9", { description: "Maximum request latency, in ms." }),
   readlatency: define("percentile summary", "readlatency", "zk3.9", {
-    description: "Time that a read or ping waited, in ms. A read that is answered at once counts as 0.",
+    description: "Time that a read, sync or ping waited, in ms. A read that is answered at once counts as 0.",
   }),
   updatelatency: define("percentile summary", "updatelatency", "zk3.9", {
     description: "Latency of writes from this server's clients, in ms.",
@@ -227,7 +227,9 @@ export const throttleMetrics = {
     description: "Stale requests that were dropped.",
   }),
   staleReplies: define("counter", "stale_replies", "zk3.9", {
-    description: "Replies that were discarded because the connection had closed.",
+    description:
+      "Replies that were discarded because the connection had closed, except for errors and `closeSession`. " +
+      "Requires `request_stale_connection_check`.",
     collisionRank: 1,
   }),
 };
@@ -563,7 +565,7 @@ export const pipelineMetrics = {
     description: "Commits waiting in the commit step.",
   }),
   readCommitProcIssued: define("summary", "read_commit_proc_issued", "zk3.9", {
-    description: "One sample for each read. Every sample is 1.",
+    description: "One sample for each read on an ensemble member. Every sample is 1.",
     collisionRank: 1,
   }),
   writeCommitProcIssued: define("summary", "write_commit_proc_issued", "zk3.9", {
