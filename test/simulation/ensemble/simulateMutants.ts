@@ -42,6 +42,8 @@ async function findFailingSeed(name: string, mutant: Mutant): Promise<string | n
     patches === undefined ? unpatched : await importBundled<typeof unpatched>(entry, patches);
   for (let seed = firstSeed; seed < firstSeed + maxSeeds; seed++) {
     resetMemoryPool();
+    const seedCount = seed - firstSeed;
+    if (seedCount > 0 && seedCount % 50 === 0) process.stdout.write(`${name}: ${seedCount} seeds so far\n`);
     // Most disk and log bugs only surface after a crash, so even-numbered seeds inject only crashes.
     const hasOnlyCrashes = seed % 2 === 0 && !name.startsWith("general:");
     const simulation = new EnsembleSimulation({
@@ -61,14 +63,19 @@ async function findFailingSeed(name: string, mutant: Mutant): Promise<string | n
 }
 
 let killedCount = 0;
+let brokenCount = 0;
 const survivingMutants: string[] = [];
 for (const [name, mutant] of Object.entries(mutants)) {
   if (!name.includes(values.only)) continue;
   const failure = await findFailingSeed(name, mutant);
+  // A patch is not type-checked, so it can fail without injecting its bug.
+  const isBroken = failure !== null && /ReferenceError|SyntaxError|is not a function/.test(failure);
   if (failure === null) survivingMutants.push(name);
+  else if (isBroken) brokenCount++;
   else killedCount++;
-  process.stdout.write(`${name}: ${failure ?? "SURVIVED"}\n`);
+  process.stdout.write(`${name}: ${isBroken ? "BROKEN MUTANT: " : ""}${failure ?? "SURVIVED"}\n`);
 }
 process.stdout.write(`mutants that survived ${maxSeeds} seeds: ${survivingMutants.join("; ") || "none"}\n`);
-process.stdout.write(`${killedCount} passed, ${survivingMutants.length} failed\n`);
-process.exit(survivingMutants.length === 0 ? 0 : 1);
+const failedCount = survivingMutants.length + brokenCount;
+process.stdout.write(`${killedCount} passed, ${failedCount} failed\n`);
+process.exit(failedCount === 0 ? 0 : 1);

@@ -61,13 +61,19 @@ export const regressionMutants: Mutants = {
     patches: [
       {
         file: "requests/pipeline/sessionValidation.ts",
-        before: "let zxid = 0n;",
-        after: "if (!wasLive) return onResult(false, -1n);\nlet zxid = 0n;",
+        before: "const ticket = isLocal",
+        after: "if (!wasLive) return onResult(false, -1n);\nconst ticket = isLocal",
       },
     ],
   },
   "general: a partitioned member keeps serving a lock holder": {
-    patchServer: ({ leases }) => replaceMethod(leases, "canFlush", () => true),
+    patches: [
+      {
+        file: "requests/clients/sessionLeases.ts",
+        before: "if (this.#state.suspension !== null) return false;\n    if (!this.#needsLease(",
+        after: "return this.#state.suspension === null;\n    if (!this.#needsLease(",
+      },
+    ],
   },
   "general: a session is closed in two transactions": {
     patchServer: ({ leaderWrites, tree }, { schedule }) => {
