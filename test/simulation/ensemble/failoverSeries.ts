@@ -12,7 +12,7 @@ const seriesFaults = [
   ...Array.from({ length: 2 }, () => "abandonConnections"),
 ];
 /** These faults leave the ensemble unhealthy for long, so only the last fault can be one of them. */
-const finalFaults = ["divergeDuringWrites", "isolateLearner"];
+const finalFaults = ["divergeDuringWrites", "isolateLearner", "resyncDuringReconfig"];
 /** Settings whose other values prevent most connections from being kept, or make the series slow. */
 const defaultedSettings = [
   "zabra.keepConnections",

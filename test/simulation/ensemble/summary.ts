@@ -25,6 +25,7 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "ensembles grown by a rolling restart": 0.03,
   "requests resubmitted after an election": 0.05,
   "requests resubmitted after an election in a failover series": 0.2,
+  "syncs during a reconfiguration in a failover series": 0.02,
   "guarded votes in trials": 0.9,
   "candidacies despite a digest mismatch in trials": 0.8,
   "uncommitted reconfigurations ruled out in trials": 0.8,

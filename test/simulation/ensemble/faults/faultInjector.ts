@@ -26,6 +26,7 @@ import {
   overlapWrites,
   replaceRunningLeader,
   restartUnnoticed,
+  resyncDuring,
   strandClients,
 } from "./scenarios.ts";
 import { raceSessions } from "./sessionScenarios.ts";
@@ -117,6 +118,7 @@ export class FaultInjector {
     divergeDuringWrites: () =>
       interruptWrites(this.#cluster, this.#clients, (sid) => this.#dataFaults.injectDivergence(sid)),
     isolateLearner: () => isolateLearner(this.#cluster, this.#clients),
+    resyncDuringReconfig: () => resyncDuring(this.#cluster, this.#clients, () => this.inject("joinAll")),
   };
 
   constructor(

@@ -316,6 +316,22 @@ export function replaceRunningLeader(cluster: Cluster, clients: readonly Simulat
   });
 }
 
+/** Makes a learner synchronize again while the proposal that `propose` causes has no quorum. */
+export function resyncDuring(
+  cluster: Cluster,
+  clients: readonly SimulatedClient[],
+  propose: () => void,
+): void {
+  const leaderSid = cluster.getLeaderSid();
+  const learnerSid = cluster.random.shuffle(cluster.getSidsExcept(leaderSid))[0];
+  const durationMs = 2 * clientStepMs;
+  cluster.partition(cluster.getSidsExcept(leaderSid, learnerSid), [leaderSid], durationMs);
+  propose();
+  cluster.getProcess(learnerSid)?.dropConnections();
+  // A series waits for the replies to these writes.
+  for (const client of clients) client.repeat("set", 1);
+}
+
 /** Cuts a learner off until the sessions of its clients have expired. They have ephemeral znodes, and only ping. */
 export function isolateLearner(cluster: Cluster, clients: readonly SimulatedClient[]): void {
   const { tickTimeMs } = cluster.settings.server;

@@ -58,6 +58,8 @@ export class ConfigOracle {
     const master = this.#master;
     const { version } = QuorumConfig.fromText(Buffer.from(data).toString());
     const isFromProposal = getEpoch(version) === epoch && getCounter(version) > 0;
+    if (master.configs.length > 1 && version === master.configs[0].version)
+      master.recordCase("syncs during a reconfiguration");
     if (isFromProposal && master.configs[0].version < version)
       master.reportDataLoss(`sent uncommitted configuration ${toHex(version)} in NEWLEADER`);
   }
