@@ -151,7 +151,7 @@ simulate/seeds               | 330 | code | | npm run simulate -- --count ${scal
 simulate/five                | 330 | code | | npm run simulate -- --servers 5 --count ${scale(800)}
 simulate/mixed               | 330 | code | git-history | npm run simulate -- --mixed --count ${scale(600)}
 simulate/recipes             | 330 | code | | SEEDS=${scale(400)} npm test -- test/client-library/recipesUnderFaults.test.ts
-simulate/mutants             | 330 | code | | npm run simulate:mutants
+${each(["1", "2", "3", "4", "5", "6"], (part) => `simulate/mutants-${part} | 330 | code | | npm run simulate:mutants -- --part ${part}/6`)}
 simulate/coverage            | 330 | code | | npm run simulate:coverage -- --seeds ${scale(1000)}
 mutants/differential         | 330 | code | ${apache} | npm run compat:mutants
 mutants/conditions           | 120 | code | | npx tsx test/simulation/conditions/mutate.ts

@@ -1,5 +1,5 @@
 // Mutation testing: runs the simulator against mutants, which are servers with one injected bug each.
-//   npm run simulate:mutants [-- --seeds 2000] [--seed 1] [--only text]
+//   npm run simulate:mutants [-- --seeds 2000] [--seed 1] [--only text] [--part 1/6]
 // Each mutant must be caught within the given number of seeds, and surviving mutants are listed. The last
 // line of output is "N passed, N failed".
 import { resolve } from "node:path";
@@ -15,6 +15,7 @@ const { values } = parseArgs({
     seeds: { type: "string", default: "2000" },
     seed: { type: "string", default: "1" },
     only: { type: "string", default: "" },
+    part: { type: "string", default: "1/1" },
   },
 });
 const crashFaultKinds = [
@@ -29,6 +30,12 @@ const crashFaultKinds = [
 ];
 const firstSeed = Number(values.seed);
 const maxSeeds = Number(values.seeds);
+const [part, partCount] = values.part.split("/").map(Number);
+const selectedMutants = Object.entries(mutants)
+  .filter(([name]) => name.includes(values.only))
+  .filter((_, index) => index % partCount === part - 1);
+if (selectedMutants.length === 0)
+  throw new Error(`no mutant matches --only "${values.only}" --part ${values.part}`);
 const resetMemoryPool = installMemoryPool();
 
 /**
@@ -65,8 +72,7 @@ async function findFailingSeed(name: string, mutant: Mutant): Promise<string | n
 let killedCount = 0;
 let brokenCount = 0;
 const survivingMutants: string[] = [];
-for (const [name, mutant] of Object.entries(mutants)) {
-  if (!name.includes(values.only)) continue;
+for (const [name, mutant] of selectedMutants) {
   const failure = await findFailingSeed(name, mutant);
   // A patch is not type-checked, so it can fail without injecting its bug.
   const isBroken = failure !== null && /ReferenceError|SyntaxError|is not a function/.test(failure);
