@@ -8,6 +8,7 @@ export const textSourceByFile: Readonly<Record<string, string>> = {
   "src/node/gss/errorHints.ts": "the Kerberos library",
   "src/server/tls/handshakeErrors.ts": "OpenSSL",
   "src/util/errorInspection.ts": "Node and ws",
+  "test/simulation/ensemble/simulateMutants.ts": "V8",
 };
 
 /** Phrases of ZooKeeper, Linux and Node, which any file may match. */
