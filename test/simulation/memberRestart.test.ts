@@ -80,6 +80,15 @@ describe("a simulated ensemble", () => {
     expect(ensemble.leader?.sid).to.equal(3n);
   });
 
+  it("keeps a follower that receives a packet of an unknown type", async () => {
+    const { leader, getMember, write } = await setUp();
+    const { core } = getMember();
+    getMember().injectLeaderPacket({ type: 77, zxid: 0n, data: null, authinfo: null });
+    await write();
+    expect(getMember().core).to.equal(core);
+    expect(core?.lastProcessedZxid).to.equal(leader.core?.lastProcessedZxid);
+  });
+
   it("elects a leader while the I/O of a routine snapshot hangs", async () => {
     const { ensemble, leader, getMember, write } = await setUp();
     let hasStalled = false;
@@ -141,6 +150,19 @@ describe("a simulated member that restarts", () => {
     expect(await restart.catch(String)).to.include("the member did not start");
     expect(errors[0]).to.include({ code: "MIXED_FOLDERS" });
     expect(String(errors[0])).to.include("do not combine them");
+  });
+
+  it("does not advise moving snapshots if its log directory shows the same files as its data directory", async () => {
+    const { ensemble, restartAlone } = await setUp();
+    const errors: unknown[] = [];
+    ensemble.onProcessExit = (_sid, error) => errors.push(error);
+    const restart = restartAlone(false, async (disk) => {
+      await discardLogs(disk);
+      for (const [name, bytes] of disk.getFiles(dirs.snapshots)) disk.putFile(`${dirs.logs}/${name}`, bytes);
+    });
+    expect(await restart.catch(String)).to.include("the member did not start");
+    expect(errors[0]).to.include({ code: "MIXED_FOLDERS" });
+    expect(String(errors[0])).to.include("Leave the files where they are");
   });
 
   it("repairs corrupt data once, and then waits for an hour before it repairs itself again", async () => {
