@@ -1,3 +1,5 @@
+import type { Codec } from "../../../../protocol/jute/schema.ts";
+import { requestBodies } from "../../../../protocol/records/bodiesByOpcode.ts";
 import type { ZooKeeperServer } from "../../../../src/core/requests/zooKeeperServer.ts";
 import type { FileSystem } from "../../../../src/core/storage/fileSystem.ts";
 import type { PeerData } from "../../../../src/core/zab/peer/peerData.ts";
@@ -11,6 +13,8 @@ import type {
 } from "../../../../src/core/zab/peer/peerIo.ts";
 import type { QuorumPeer } from "../../../../src/core/zab/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
+import { encodeRequest } from "../../../harness/coreFrames.ts";
+import type { RequestBody, RequestType } from "../clients/codec.ts";
 import type { SettingOverrides } from "../settingSampler.ts";
 import type { WorkloadName } from "../workloads/workloadName.ts";
 
@@ -68,6 +72,26 @@ export type Mutants = Readonly<Record<string, Mutant>>;
  */
 export function replaceMethod<T extends object, K extends keyof T>(target: T, name: K, method: T[K]): void {
   Reflect.set(target, name, method);
+}
+
+/**
+ * Applies `rewrite` to every request of the given type before the server processes it. Do not use this for
+ * writes. The oracle rejects any write that no client has sent, whether or not it would notice the bug.
+ */
+export function rewriteRequests<K extends RequestType>(
+  server: ZooKeeperServer,
+  type: K,
+  rewrite: (body: RequestBody<K>) => RequestBody<K>,
+): void {
+  const originalHandleFrame = server.handleFrame.bind(server);
+  replaceMethod(server, "handleFrame", (connection, bytes, start, end) => {
+    const header = new DataView(bytes.buffer, bytes.byteOffset + start);
+    if (connection.phase !== "open" || header.getInt32(4) !== type)
+      return originalHandleFrame(connection, bytes, start, end);
+    const body = (requestBodies[type] as Codec<unknown>).decode(bytes, start + 8, end) as RequestBody<K>;
+    const rewrittenFrame = encodeRequest(type, header.getInt32(0), rewrite(body));
+    return originalHandleFrame(connection, rewrittenFrame, 0, rewrittenFrame.length);
+  });
 }
 
 /** Returns the peer's I/O interfaces with the mutant's overrides applied. */

@@ -1,5 +1,4 @@
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
-import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { encodeUtf8 } from "../../../../src/core/auth/utf8AndLatin1.ts";
 import type { Role } from "../../../../src/core/requests/serverRole.ts";
@@ -8,7 +7,7 @@ import { statNodeName } from "../../../../src/core/tree/quota/statsTrack.ts";
 import type { QuorumVerifier } from "../../../../src/core/zab/quorum/quorumConfig.ts";
 import { listAllPaths } from "../../../harness/treeDump.ts";
 import { asDataTree } from "../../../harness/treeStorage.ts";
-import { replaceMethod, type Mutants } from "./mutant.ts";
+import { replaceMethod, rewriteRequests, type Mutants } from "./mutant.ts";
 
 function skipReadBarrier({ roleState }: ZooKeeperServer): void {
   if ("linearizableReads" in roleState)
@@ -56,10 +55,6 @@ const createSingleServerQuorum = ({ votingMembers }: QuorumVerifier): QuorumVeri
 });
 
 /** Returns the opcode of a request frame. */
-function readOpCode(bytes: Uint8Array, start: number): number {
-  return new DataView(bytes.buffer, bytes.byteOffset + start).getInt32(4);
-}
-
 /** Mutants that violate the ordering or timing of commits, replies, sessions and watches. */
 export const serviceMutants: Mutants = {
   // simulate.ts uses this mutant as a self-test and fails if the mutant is not caught.
@@ -80,7 +75,8 @@ export const serviceMutants: Mutants = {
       const learnerWrites = roleState.writes;
       const originalWrite = learnerWrites.write.bind(learnerWrites);
       replaceMethod(learnerWrites, "write", (connection, xid, type, reader, receivedMs, largeBytes) => {
-        if (type === OpCode.sync) reads.read(connection, xid, type, reader, receivedMs, largeBytes);
+        if (type === OpCode.sync && connection.waitingCount === 0)
+          reads.read(connection, xid, type, reader, receivedMs, largeBytes);
         else originalWrite(connection, xid, type, reader, receivedMs, largeBytes);
       });
     },
@@ -133,20 +129,13 @@ export const serviceMutants: Mutants = {
     }),
   },
   "a read overtakes earlier writes": {
-    patchServer: (server) => {
-      const originalHandleFrame = server.handleFrame.bind(server);
-      const reader = new JuteReader(new Uint8Array(0));
-      replaceMethod(server, "handleFrame", (connection, bytes, start, end) => {
-        if (connection.phase !== "open" || readOpCode(bytes, start) !== OpCode.getData)
-          return originalHandleFrame(connection, bytes, start, end);
-        reader.reset(bytes, start, end);
-        const xid = reader.readInt();
-        const type = reader.readInt();
-        server.outstanding.inProcess++;
-        server.reads.read(connection, xid, type, reader, server.clock.monotonicMs, 0);
-        return true;
-      });
-    },
+    patches: [
+      {
+        file: "requests/pipeline/requestDispatcher.ts",
+        before: "if (canPassBarrier(connection, type))",
+        after: "if (type === OpCode.getData || canPassBarrier(connection, type))",
+      },
+    ],
   },
   "sessions expire early": {
     patchServer: ({ sessions }) => {
@@ -182,7 +171,9 @@ export const serviceMutants: Mutants = {
   },
   "a request is accepted from a server that no longer owns the session": {
     faultKinds: ["mute"],
-    patchServer: ({ sessions }) => replaceMethod(sessions, "checkOwner", () => 0),
+    patches: [
+      { file: "requests/sessions/sessionTracker.ts", before: "session.owner === owner ?", after: "true ?" },
+    ],
   },
   "a client connection is never throttled": {
     patchServer: ({ connections }) => replaceMethod(connections, "pause", () => undefined),
@@ -206,16 +197,13 @@ export const serviceMutants: Mutants = {
     },
   },
   "a client loses its watches when it reconnects": {
-    patchServer: (server) => {
-      const originalHandleFrame = server.handleFrame.bind(server);
-      replaceMethod(
-        server,
-        "handleFrame",
-        (connection, bytes, start, end) =>
-          readOpCode(bytes, start) === OpCode.setWatches ||
-          originalHandleFrame(connection, bytes, start, end),
-      );
-    },
+    patchServer: (server) =>
+      rewriteRequests(server, OpCode.setWatches, (request) => ({
+        ...request,
+        dataWatches: [],
+        existWatches: [],
+        childWatches: [],
+      })),
   },
   "learners do not fire data watches": {
     patchServer: ({ tree: { listener }, role }) => {

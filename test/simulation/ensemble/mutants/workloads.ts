@@ -1,42 +1,22 @@
-import { CreateMode, WatcherType } from "../../../../protocol/flags.ts";
-import type { Codec } from "../../../../protocol/jute/schema.ts";
+import { WatcherType } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { requestBodies } from "../../../../protocol/records/bodiesByOpcode.ts";
 import { DeleteRequest } from "../../../../protocol/records/client.ts";
 import type { AuthId } from "../../../../src/core/auth/authId.ts";
 import type { ZooKeeperServer } from "../../../../src/core/requests/zooKeeperServer.ts";
-import { statBytes, StatOffset } from "../../../../src/core/tree/znode/statLayout.ts";
-import { encodeRequest } from "../../../harness/coreFrames.ts";
-import { getChildNames } from "../../../harness/treeDump.ts";
-import type { RequestBody, RequestType } from "../clients/codec.ts";
-import { replaceMethod, type Mutants } from "./mutant.ts";
+import { statBytes } from "../../../../src/core/tree/znode/statLayout.ts";
+import { replaceMethod, rewriteRequests, type Mutants, type Patch } from "./mutant.ts";
 
-/** Applies `rewrite` to every request of the given type before the server processes it. */
-function rewriteRequests<K extends RequestType>(
-  server: ZooKeeperServer,
-  type: K,
-  rewrite: (body: RequestBody<K>) => RequestBody<K>,
-): void {
-  const originalHandleFrame = server.handleFrame.bind(server);
-  replaceMethod(server, "handleFrame", (connection, bytes, start, end) => {
-    const header = new DataView(bytes.buffer, bytes.byteOffset + start);
-    if (connection.phase !== "open" || header.getInt32(4) !== type)
-      return originalHandleFrame(connection, bytes, start, end);
-    const body = (requestBodies[type] as Codec<unknown>).decode(bytes, start + 8, end) as RequestBody<K>;
-    const rewrittenFrame = encodeRequest(type, header.getInt32(0), rewrite(body));
-    return originalHandleFrame(connection, rewrittenFrame, 0, rewrittenFrame.length);
-  });
-}
+const prepareFile = "requests/writes/prepareZnodeOps.ts";
 
-/**
- * Returns -1 (any version) if `version` matches the server's local tree, and `version` otherwise. This makes
- * the version check ignore outstanding proposals.
- */
-function resolveVersionLocally({ tree }: ZooKeeperServer, path: string | null, version: number): number {
-  if (version === -1) return version;
-  const stat = new Uint8Array(statBytes);
-  tree.copyStat(tree.find(path ?? ""), stat);
-  return new DataView(stat.buffer).getInt32(StatOffset.version) === version ? -1 : version;
+/** Makes the version check of `request` also accept the version in the tree, which lacks outstanding proposals. */
+function acceptCommittedVersion(request: string): Patch {
+  const before = `!isVersionMatch(${request}.version, currentVersion)`;
+  const committedVersion = `(() => {
+    const stat = new Uint8Array(${statBytes});
+    context.tree.copyStat(context.tree.find(${request}.path), stat);
+    return new DataView(stat.buffer).getInt32(StatOffset.version);
+  })()`;
+  return { file: prepareFile, before, after: `${before} && ${request}.version !== ${committedVersion}` };
 }
 
 /** Limits container and TTL cleanup to the expired znodes under `parentPath`. */
@@ -51,31 +31,21 @@ function restrictCleanup({ tree }: ZooKeeperServer, parentPath: string): void {
 export const workloadMutants: Mutants = {
   "the setData version check ignores outstanding proposals": {
     workloads: ["counter"],
-    patchServer: (server) =>
-      rewriteRequests(server, OpCode.setData, (request) => ({
-        ...request,
-        version: resolveVersionLocally(server, request.path, request.version),
-      })),
+    patches: [acceptCommittedVersion("setDataRequest")],
   },
   "the check operations in a multi ignore outstanding proposals": {
     workloads: ["transfers"],
-    patchServer: (server) =>
-      rewriteRequests(server, OpCode.multi, (ops) =>
-        ops.map((op) => {
-          if (op.type !== OpCode.check) return op;
-          const { path, version } = op.record;
-          return { type: op.type, record: { path, version: resolveVersionLocally(server, path, version) } };
-        }),
-      ),
+    patches: [acceptCommittedVersion("checkRequest")],
   },
   "the sequence number is derived from the current child count": {
     workloads: ["sequence"],
-    patchServer: (server) =>
-      rewriteRequests(server, OpCode.create, (request) => {
-        if (request.flags !== CreateMode.PERSISTENT_SEQUENTIAL) return request;
-        const suffix = String(getChildNames(server.tree, "/sequence").length).padStart(10, "0");
-        return { ...request, path: `${request.path}${suffix}`, flags: CreateMode.PERSISTENT };
-      }),
+    patches: [
+      {
+        file: prepareFile,
+        before: "buildSequentialPath(createRequest.path, parentCVersion)",
+        after: "buildSequentialPath(createRequest.path, parent.childCount)",
+      },
+    ],
   },
   "a client loses its child watches when it reconnects": {
     workloads: ["children"],
@@ -100,8 +70,13 @@ export const workloadMutants: Mutants = {
   },
   "a TTL znode expires after half of its TTL": {
     workloads: ["ttl"],
-    patchServer: (server) =>
-      rewriteRequests(server, OpCode.createTTL, (request) => ({ ...request, ttl: request.ttl / 2n })),
+    patches: [
+      {
+        file: "tree/ephemeralIndex.ts",
+        before: "> ttlMs;",
+        after: "> ttlMs / 2;",
+      },
+    ],
   },
   "a TTL znode never expires": {
     workloads: ["ttl"],
