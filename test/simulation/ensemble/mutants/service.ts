@@ -132,8 +132,8 @@ export const serviceMutants: Mutants = {
     patches: [
       {
         file: "requests/pipeline/requestDispatcher.ts",
-        before: "if (canPassBarrier(connection, type))",
-        after: "if (type === OpCode.getData || canPassBarrier(connection, type))",
+        before: "else if (connection.waitingCount > 0) {",
+        after: "else if (connection.waitingCount > 0 && type !== OpCode.getData) {",
       },
     ],
   },
