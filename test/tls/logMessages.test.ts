@@ -90,7 +90,7 @@ describe("TLS log messages", () => {
     const cases: [ConnectionOptions, RegExp][] = [
       [
         { key: undefined, cert: undefined },
-        /the client did not present a certificate .*ssl\.clientAuth=none/,
+        /the client did not present a certificate .*ssl\.clientAuth=want, which admits any client/,
       ],
       [
         { maxVersion: "TLSv1.1", minVersion: "TLSv1", ciphers: "DEFAULT:@SECLEVEL=0" },

@@ -34,7 +34,7 @@ export class AdminTls {
       noClientAuthSetting:
         settings.prefix === "ssl.quorum."
           ? "admin.needClientAuth=false, which lets any client read session IDs and private paths"
-          : `${settings.prefix}need.client.auth=false`,
+          : `${settings.prefix}need.client.auth=false, which lets any client read the metrics`,
     });
     this.#storeMonitor = new StoreMonitor(serverOptions, {
       settings,

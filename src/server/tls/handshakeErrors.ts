@@ -33,7 +33,7 @@ const NON_TLS_REASON_PATTERN =
  * Explains which side rejected a handshake, why, and which setting to change. Includes OpenSSL's `reason`.
  */
 export function describeHandshakeFailure(reason: string, connection: ConnectionInfo): string {
-  const { peer, prefix, noClientAuthSetting = `${prefix}clientAuth=none` } = connection;
+  const { peer, prefix } = connection;
   const alert = /\balert (.+)$/.exec(reason)?.[1];
   if (alert !== undefined) return describeAlert(alert, connection);
   if (NON_TLS_REASON_PATTERN.test(reason)) return describePlaintextPeer(reason, connection);
@@ -52,11 +52,19 @@ export function describeHandshakeFailure(reason: string, connection: ConnectionI
     case "peer did not return a certificate":
       return (
         `the ${peer} did not present a certificate (${reason}): give the ${peer} a certificate whose ` +
-        `issuer is in ${getTrustStoreSetting(connection)}, or set ${noClientAuthSetting}`
+        `issuer is in ${getTrustStoreSetting(connection)}${formatOptionalCertificateHint(connection)}`
       );
     default:
       return reason;
   }
+}
+
+/** Says how to admit peers without a certificate, except on a quorum port, where anybody could then join. */
+function formatOptionalCertificateHint({ peer, prefix, noClientAuthSetting }: ConnectionInfo): string {
+  if (peer === "other server") return "";
+  // With `none`, the clients that have a certificate would lose their x509 identity.
+  const setting = noClientAuthSetting ?? `${prefix}clientAuth=want, which admits any client without one`;
+  return `, or set ${setting}`;
 }
 
 /**

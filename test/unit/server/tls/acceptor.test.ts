@@ -277,6 +277,14 @@ describe("TlsAcceptor", () => {
     });
   }
 
+  it("does not advise making certificates optional on a quorum port", async () => {
+    await start({ prefix: "ssl.quorum." });
+    fixture.connectTls(createClientOptions());
+    expect((await fixture.expectRejected()).message).to.match(
+      /did not present a certificate .* whose issuer is in ssl\.quorum\.trustStore$/,
+    );
+  });
+
   const acceptanceCases: [string, Partial<TlsSettings>, ConnectionOptions, number][] = [
     [
       "a client without a certificate if clientAuth is WANT",
