@@ -152,7 +152,16 @@ function readAdminTls(settings: Settings): AdminTlsConfig | null {
   const isHttpsForced = settings.getBoolean("admin.forceHttps");
   const hasPortUnification = settings.getBoolean("admin.portUnification");
   const isCertificateRequired = settings.getBoolean("admin.needClientAuth");
-  if (!isHttpsForced && !hasPortUnification) return null;
+  if (!isHttpsForced && !hasPortUnification) {
+    if (isCertificateRequired)
+      warnAboutSetting(
+        settings,
+        "admin.needClientAuth",
+        "has no effect without HTTPS, so the AdminServer answers clients that have no certificate",
+        "set admin.forceHttps=true",
+      );
+    return null;
+  }
   return {
     allowsPlaintext: !isHttpsForced,
     shouldReload: settings.getBoolean("sslQuorumReloadCertFiles"),

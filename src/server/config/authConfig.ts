@@ -163,6 +163,29 @@ function addTlsScheme(
   schemes.add("x509");
 }
 
+/** Says how to enable each scheme that verifies a client's credentials. */
+const MISSING_SCHEME_HINTS: ReadonlyMap<string, string> = new Map([
+  ["sasl", `add authProvider.sasl=${AUTH_PACKAGE}SASLAuthenticationProvider`],
+  ["x509", "set secureClientPort, with a key store and a trust store"],
+]);
+
+/** Warns about settings that seem to require authentication, but admit every client, as in ZooKeeper. */
+function warnIfNotEnforced(settings: Settings, isEnabled: boolean, schemes: readonly string[]): void {
+  const setting = describeSetting("enforce.auth.schemes", settings.find("enforce.auth.schemes"));
+  const openScheme = schemes.find((scheme) => scheme === "digest" || scheme === "ip");
+  if (isEnabled && openScheme !== undefined)
+    settings.notices.warn(
+      `${setting} admits anybody, because the scheme ${openScheme} accepts any ` +
+        (openScheme === "ip" ? "address" : "user and password"),
+      "only ACLs protect the data; to reject unknown clients, list only sasl or x509",
+    );
+  else if (!isEnabled && schemes.some(Boolean) && settings.find("enforce.auth.enabled") === undefined)
+    settings.notices.warn(
+      `${setting} has no effect, so clients can connect without authenticating`,
+      "set enforce.auth.enabled=true",
+    );
+}
+
 function readEnforceAuthSettings(
   settings: Settings,
   availableSchemes: ReadonlySet<string>,
@@ -181,13 +204,11 @@ function readEnforceAuthSettings(
       throw settings.createError(
         name,
         `no authentication provider is configured for the scheme "${missingScheme}"`,
-        // Enforcing another scheme verifies no credentials.
-        missingScheme === "sasl" || missingScheme === "x509"
-          ? `add authProvider.${missingScheme}=${AUTH_PACKAGE}${missingScheme.toUpperCase()}AuthenticationProvider`
-          : "use the scheme sasl or x509",
+        MISSING_SCHEME_HINTS.get(missingScheme) ?? "use the scheme sasl or x509",
       );
     }
   }
+  warnIfNotEnforced(settings, enforceAuthEnabled, enforceAuthSchemes);
   return { enforceAuthEnabled, enforceAuthSchemes };
 }
 

@@ -266,10 +266,11 @@ export function getForeignSettingHint(
 function getAuthSchemeHint(settings: Settings, scheme: string): string | null {
   const isEnabled = (name: SettingName): boolean => settings.find(name)?.value.toLowerCase() === "true";
   if (isEnabled("sessionRequireClientSASLAuth") || isEnabled("enforce.auth.enabled")) return null;
-  if (scheme !== "sasl")
+  // The other schemes, such as digest, accept any credentials.
+  if (scheme === "x509")
     return (
       "clients can connect without authenticating; set enforce.auth.enabled=true and " +
-      `enforce.auth.schemes=${scheme} to reject them`
+      "enforce.auth.schemes=x509 to reject them"
     );
   const hasProvider = [...settings.properties].some(
     ([property, setting]) =>

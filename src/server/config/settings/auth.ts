@@ -24,7 +24,9 @@ export const authSettings = {
   "enforce.auth.schemes": {
     kind: "prop",
     type: "list",
-    description: "Schemes that satisfy `enforce.auth.enabled`, such as `sasl,x509`.",
+    description:
+      "Schemes that satisfy `enforce.auth.enabled`, such as `sasl,x509`. Listing `digest` or `ip` admits " +
+      "anybody, because these schemes accept any password or address.",
   },
   "DigestAuthenticationProvider.enabled": {
     kind: "prop",

@@ -56,10 +56,16 @@ describe("a configuration warning", () => {
       ["sasl"],
     ],
     [
-      "requireClientAuthScheme=digest",
-      ["enforce.auth.enabled=true", "enforce.auth.schemes=digest"],
+      `${saslSettings}requireClientAuthScheme=digest`,
+      ["sessionRequireClientSASLAuth=true"],
       getEnforcedSchemes,
-      ["digest"],
+      ["sasl"],
+    ],
+    [
+      "secureClientPort=2281\nrequireClientAuthScheme=x509",
+      ["enforce.auth.enabled=true", "enforce.auth.schemes=x509"],
+      getEnforcedSchemes,
+      ["x509"],
     ],
     ["skipACL=true", ["skipACL=yes"], (config) => config.auth.skipAcl, true],
     ["skipACL=1", ["skipACL=yes"], (config) => config.auth.skipAcl, true],
@@ -84,6 +90,39 @@ describe("a configuration warning", () => {
       expect(selectValue(fixedResult.config)).to.deep.equal(expected);
     });
   }
+
+  const ineffectiveCases: [string, RegExp, string][] = [
+    [
+      `${saslSettings}enforce.auth.enabled=true\nenforce.auth.schemes=sasl,digest`,
+      /admits anybody, because the scheme digest accepts any user and password/,
+      "enforce.auth.schemes=sasl",
+    ],
+    [
+      `${saslSettings}enforce.auth.enabled=true\nenforce.auth.schemes=ip`,
+      /admits anybody, because the scheme ip accepts any address/,
+      "enforce.auth.schemes=sasl",
+    ],
+    [
+      `${saslSettings}enforce.auth.schemes=sasl`,
+      /has no effect, .*; set enforce\.auth\.enabled=true$/,
+      "$&\nenforce.auth.enabled=true",
+    ],
+    [
+      "admin.needClientAuth=true",
+      /has no effect without HTTPS, .*; set admin\.forceHttps=true$/,
+      "$&\nadmin.forceHttps=true",
+    ],
+    [
+      "enforce.auth.enabled=true\nenforce.auth.schemes=x509",
+      /no authentication provider .*; set secureClientPort,/,
+      "$&\nsecureClientPort=2281",
+    ],
+  ];
+  for (const [text, pattern, correctedLastLine] of ineffectiveCases)
+    it(`reports that ${text.split("\n").at(-1)} does not restrict clients as intended`, () => {
+      expect(getDiagnostics(text)).to.match(pattern);
+      expect(getDiagnostics(text.replace(/.*$/, correctedLastLine))).to.equal("");
+    });
 
   it("suggests a hash instead of a password for DigestAuthenticationProvider.superDigest", () => {
     const key = "DigestAuthenticationProvider.superDigest";

@@ -59,7 +59,7 @@ describe("loadConfig", () => {
   it("suggests enforcing only a scheme that verifies credentials", () => {
     for (const [scheme, hint] of [
       ["sasl", "add authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"],
-      ["x509", "add authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider"],
+      ["x509", "set secureClientPort"],
       ["key", "use the scheme sasl or x509"],
     ])
       expect(() => load(`enforce.auth.enabled=true\nenforce.auth.schemes=${scheme}`)).to.throw(
