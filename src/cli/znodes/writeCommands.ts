@@ -1,4 +1,4 @@
-import { CreateMode } from "../../../protocol/flags.ts";
+import { CreateMode, Perms } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { toServerPath } from "../../client/chroot.ts";
@@ -56,6 +56,7 @@ export async function runCreate(args: ArgumentsOf<"create">): Promise<number> {
     );
   const path = checkPath(args.positionals[0], sequential);
   const acl = parseAclOption(args.values.acl);
+  const isRestricted = !acl.some(({ perms, id }) => id.scheme === "world" && perms === Perms.ALL);
   const value = await readValue(args);
   // The input may belong to a loop such as `while read path`, so it is not read.
   if (value === undefined && hasRedirectedInput())
@@ -68,15 +69,22 @@ export async function runCreate(args: ArgumentsOf<"create">): Promise<number> {
     const client = await session.getClient();
     const record = { path: toServerPath(path, client.chroot, sequential), data, acl, flags };
     const create = () => awaitWrite(client.request(OpCode.create2, path, record));
-    const response = await (parents ? createWithParents(client, record.path, create) : create()).catch(
-      (error: unknown) => {
-        if (!(error instanceof NoNodeError)) throw error;
-        const parent = describePath(client, getParentPath(record.path));
-        throw new CliError(`${path}: the parent ${parent} does not exist; add -p to create it`, {
-          exitCode: ZnodeExitCode.NO_NODE,
-        });
-      },
-    );
+    const onParentCreated = (parent: string): void => {
+      if (!isRestricted) return;
+      printMessage(
+        `zabra create: the new parent ${escapeInvisible(parent)} has an open ACL, so any client can delete ` +
+          "and replace its children; change it with setAcl in zabra shell",
+      );
+    };
+    const creation = parents ? createWithParents(client, record.path, create, onParentCreated) : create();
+    const response = await creation.catch((error: unknown) => {
+      if (!(error instanceof NoNodeError)) throw error;
+      const parent = describePath(client, getParentPath(record.path));
+      const hint = isRestricted ? "create it first, with its own --acl" : "add -p to create it";
+      throw new CliError(`${path}: the parent ${parent} does not exist; ${hint}`, {
+        exitCode: ZnodeExitCode.NO_NODE,
+      });
+    });
     const createdPath = client.toClientPath(response.path ?? record.path);
     printWriteResult(output, { path: createdPath, stat: toJsonStat(response.stat) });
   });
@@ -106,17 +114,24 @@ async function createWithParents<Result>(
   client: RawClient,
   serverPath: string,
   create: () => Promise<Result>,
+  onParentCreated: (path: string) => void,
 ): Promise<Result> {
   const parent = getParentPath(serverPath);
   const record = { path: parent, data: emptyValue, acl: openAcl, flags: CreateMode.PERSISTENT };
-  const createParent = () => awaitWrite(client.request(OpCode.create, describePath(client, parent), record));
+  const createParent = async (): Promise<void> => {
+    const parentPath = describePath(client, parent);
+    await awaitWrite(client.request(OpCode.create, parentPath, record));
+    onParentCreated(parentPath);
+  };
   for (;;) {
     try {
       return await create();
     } catch (error) {
       if (!(error instanceof NoNodeError) || parent === "/") throw error;
     }
-    await createWithParents(client, parent, createParent).catch(ignoreError(NodeExistsError, null));
+    await createWithParents(client, parent, createParent, onParentCreated).catch(
+      ignoreError(NodeExistsError, null),
+    );
   }
 }
 

@@ -233,6 +233,19 @@ describe("the znode commands", function () {
     expect(await zk.children("/root/app")).to.deep.equal([]);
   });
 
+  it("does not advise open parents for a znode with a restricted ACL, and reports each that it creates", async () => {
+    const acl = ["--acl", "world:anyone:r"];
+    expect((await run("create", "/a/b/c", "")).stderr).to.include("add -p");
+    expect((await run("create", "/a/b/c", "", ...acl)).stderr)
+      .to.include("with its own --acl")
+      .and.not.include("-p");
+    const { code, stdout, stderr } = await run("create", "-p", "/a/b/c", "", ...acl);
+    expect([code, stdout]).to.deep.equal([0, "/a/b/c\n"]);
+    expect(stderr.match(/\S+(?= has an open ACL)/g)).to.deep.equal(["/a", "/a/b"]);
+    expect(await run("create", "-p", "/a/b/d", "", ...acl)).to.include({ code: 0, stderr: "" });
+    expect(await run("create", "-p", "/open/child", "")).to.include({ code: 0, stderr: "" });
+  });
+
   it("reports an unknown outcome and does not repeat a write whose response was lost", async () => {
     await zk.create("/a");
     await server.fault({ do: "lose-reply", on: { op: "create" } });
