@@ -49,7 +49,8 @@ export async function runPreflightChecks(config: ServerConfig): Promise<readonly
   if (config.audit.enabled && config.audit.file !== null) checkWritable("audit.file", config.audit.file);
   checkDatabaseExists(config);
   await checkElectionPort(config);
-  return warnings;
+  // The quorum ports and the AdminServer share their stores.
+  return warnings.filter(({ text }, index) => warnings.findIndex((other) => other.text === text) === index);
 }
 
 /**

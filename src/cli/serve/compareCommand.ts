@@ -132,8 +132,9 @@ function compareSetting(name: string, apache: ApacheServer, zabra: LoadedConfig)
     normalizeForComparison(spec, apacheSetting?.value, apache.workingDirectory) ===
     normalizeForComparison(spec, effectiveValue, process.cwd());
   if (isSame) return null;
-  const formatValue = (setting: SourcedValue | undefined): string => {
-    if (setting === undefined) return "the default";
+  const formatValue = (setting: SourcedValue | undefined, defaultValue?: string): string => {
+    if (setting === undefined)
+      return defaultValue === undefined || spec.isSecret ? "the default" : `the default (${defaultValue})`;
     return `${spec.isSecret ? "a secret value" : setting.value} (${setting.origin})`;
   };
   const isNoncritical =
@@ -147,7 +148,7 @@ function compareSetting(name: string, apache: ApacheServer, zabra: LoadedConfig)
   return new Notice(
     isNoncritical ? "warn" : "error",
     `${name} differs: Apache ZooKeeper uses ${formatValue(apacheSetting)}, but Zabra would use ` +
-      `${formatValue(zabraSetting)}`,
+      formatValue(zabraSetting, effectiveValue),
     isRelative ? `the path is relative, so run Zabra in ${apache.workingDirectory}` : hint,
   );
 }

@@ -225,6 +225,19 @@ describe("zabra doctor", function () {
       expect((await getFindings()).filter(({ weight: severity }) => severity !== "note")).to.deep.equal([]);
     });
 
+    it("reports a missing trust store once if the AdminServer shares it", async () => {
+      const storePath = join(tempDir, "store.pem");
+      writeFileSync(storePath, createCertificate({ hosts: ["127.0.0.1"] }).pem);
+      const adminSettings = ["enableServer=true", "serverPort=0", "forceHttps=true", "needClientAuth=true"];
+      writeMemberConfig(
+        "sslQuorum=true",
+        `ssl.quorum.keyStore.location=${storePath}`,
+        ...adminSettings.map((setting) => `admin.${setting}`),
+      );
+      const causes = (await getFindings()).map(({ cause }) => cause);
+      expect(causes.filter((cause) => cause.includes("all client certificates"))).to.have.length(1);
+    });
+
     it("blames a certificate for a failed handshake with a peer only if one is involved", async () => {
       writeTlsConfig(createCertificate({ hosts: ["127.0.0.1"] }).pem);
       const getNextStep = async (peer: Server): Promise<string | null> => {

@@ -162,7 +162,7 @@ describe("--check-config --compare", function () {
       writeFileSync(join(directory, "options"), limitFlag);
       const pid = await startFakeJvm(options, env);
       expect(await compare(pid)).to.match(
-        /^error: maxCnxns differs: Apache ZooKeeper uses 16 .* the default; set/,
+        /^error: maxCnxns differs: Apache ZooKeeper uses 16 .* the default \(0\); set/,
       );
       expect(await compare(pid, "-Dzookeeper.maxCnxns=0x10")).to.equal("");
     });
