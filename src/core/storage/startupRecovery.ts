@@ -439,9 +439,7 @@ function warnIfLogsLost(
     ? describeMissingDir("was missing and has been created")
     : `${dirs.logs} is not the log directory that this member last wrote to, and the loaded snapshot ` +
       `ends at ${formatHex(loadedZxid)}`;
-  const dryRunReason = hasNewLogDir
-    ? describeMissingDir("is missing and would be created at startup")
-    : reason;
+  const dryRunReason = hasNewLogDir ? describeMissingDir("is missing") : reason;
   const memberAdvice =
     ". If the server last ran without that volume, its logs are hidden under the mount point, so unmount " +
     "the volume. If you moved all of the logs to that directory, stop the server and delete " +

@@ -42,7 +42,11 @@ export function checkDataDirAccess(settings: Settings, dataDir: string, stat = s
  */
 function getMissingDirHint({ ensemble, disk }: ServerConfig): string {
   const snapshotDir = join(disk.dataDir, "version-2");
-  if (ensemble === null || !existsSync(join(snapshotDir, "currentEpoch"))) return "create the directory";
+  if (ensemble === null || !existsSync(join(snapshotDir, "currentEpoch")))
+    return (
+      "if this server has run before, mount the directory's volume, because the server would otherwise " +
+      "start without the data on it. For a new server, create the directory"
+    );
   if (isLogDirectoryExpected((name) => existsSync(join(snapshotDir, name))))
     return (
       "mount the directory's volume. If the logs are lost, create the directory so that the server can " +

@@ -474,10 +474,17 @@ describe("loadConfig", () => {
       writeFileSync(join(dir, "data", "myid"), "1");
       const servers = [1, 2, 3].map((sid) => `server.${sid}=127.0.0.1:288${sid}:388${sid}\n`).join("");
       const text = `${servers}initLimit=5\nsyncLimit=2\ndataLogDir=${dir}/logs\ndatadir.autocreate=false\n`;
-      expect(getLoadError(text).advice).to.equal("create the directory");
+      expect(getLoadError(text).advice).to.match(/For a new server, create the directory$/);
       writeFileSync(join(dir, "data", "version-2", "currentEpoch"), "3");
       expect(getLoadError(text).advice).to.match(
         /^mount the directory's volume\..*can lose acknowledged writes$/,
+      );
+    });
+
+    it("suggests mounting the missing dataLogDir of a standalone server", () => {
+      mkdirSync(join(dir, "data", "version-2"), { recursive: true });
+      expect(getLoadError(`dataLogDir=${dir}/logs\ndatadir.autocreate=false\n`).advice).to.match(
+        /^if this server has run before, mount the directory's volume,/,
       );
     });
 
