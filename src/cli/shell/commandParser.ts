@@ -141,12 +141,18 @@ function stripQuotes(token: string): string {
   return /^"[^"]*"$/.test(token) ? token.slice(1, -1) : token;
 }
 
-function createUnknownOptionError(token: string): CliError {
+/** Returns true for an option of the shell itself, such as `--server`. */
+function isShellOption(token: string): boolean {
   const name = token.replace(/^--?|=.*/gs, "").replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
-  const hint =
-    name.length > 1 && Object.hasOwn(commands.shell.options, name)
-      ? `\n${token} is an option of the shell, so put it before the command`
-      : "";
+  return token.startsWith("-") && name.length > 1 && Object.hasOwn(commands.shell.options, name);
+}
+
+function describeMisplacedOption(token: string): string {
+  return `${token} is an option of the shell, so put it before the command`;
+}
+
+function createUnknownOptionError(token: string): CliError {
+  const hint = isShellOption(token) ? `\n${describeMisplacedOption(token)}` : "";
   return createCommonsCliError("UnrecognizedOptionException", `Unrecognized option: ${token}${hint}`);
 }
 
@@ -203,12 +209,15 @@ export async function runCommand(
       : parseShellArgs(args, optionSpec);
   if (parsedArgs.args.length < minArgs || parsedArgs.args.length > maxArgs)
     throw createUsageError(name, command);
-  if (context.output.isInteractive && parsedArgs.args.length > argsUsed) {
-    const extraArgs = parsedArgs.args.slice(argsUsed).join(" ");
+  const extraArgs = parsedArgs.args.slice(argsUsed);
+  // Ignoring --server would run the command on another server than the intended one.
+  const misplacedOption = extraArgs.find(isShellOption);
+  if (misplacedOption !== undefined) throw new CliError(describeMisplacedOption(misplacedOption));
+  if (context.output.isInteractive && extraArgs.length > 0)
     throw new CliError(
-      `too many arguments for ${name}: ${extraArgs}. The command was not run; quote text that contains spaces`,
+      `too many arguments for ${name}: ${extraArgs.join(" ")}. The command was not run; quote text that ` +
+        "contains spaces",
     );
-  }
   if (watchUsage !== undefined && parsedArgs.args.length > 1) {
     context.output.warn(`'${name} path [watch]' has been deprecated. Please use '${watchUsage}' instead.`);
     // zkCli replaces the third token of the line with -w, regardless of its value.

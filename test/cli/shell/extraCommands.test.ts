@@ -38,6 +38,23 @@ describe("zabra shell", () => {
     );
   });
 
+  it("does not run a command whose unused arguments contain an option of the shell", async () => {
+    for (const command of [
+      "set /a -- -1 --server zk1",
+      "deleteall -- /a -server zk1",
+      "whoami --server=zk1",
+    ]) {
+      const result = await runShellInProcess(
+        ["-server", server.connectString, ...command.split(" ")],
+        "",
+        false,
+      );
+      expect(result.code, command).to.equal(1);
+      expect(result.err).to.include("is an option of the shell, so put it before the command");
+    }
+    expect(await runCommands(server, ["stat /a"])).to.include("dataVersion = 0");
+  });
+
   it("reports missing or unreadable znodes in the find, diff and tree commands", async () => {
     const noNodeMessage = "Node does not exist: /none\n";
     expect(await runCommands(server, ["find /none x", "diff /a /none"])).to.equal(
