@@ -36,6 +36,8 @@ const yarn4InstallCommand = [
   process.execPath,
   getToolPath("@yarnpkg", "cli-dist", "bin", "yarn.js"),
   "install",
+  // If the variable CI is set, Yarn otherwise refuses to create a lockfile.
+  "--no-immutable",
 ];
 const packageManagers: Readonly<Record<string, PackageManager>> = {
   npm: { install: ["npm", "install"] },
