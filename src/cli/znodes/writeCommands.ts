@@ -103,7 +103,7 @@ function parseAclOption(text: string): ACL[] {
 function describePath(client: RawClient, serverPath: string): string {
   return serverPath.length > client.chroot.length
     ? client.toClientPath(serverPath)
-    : `${serverPath} (in the chroot of the connect string)`;
+    : `${serverPath} (needed for the chroot of the connect string)`;
 }
 
 /**

@@ -33,7 +33,8 @@ export class AdminTls {
       needsFullChain: settings.prefix === "ssl.quorum." && serverOptions.clientAuth === "NEED",
       noClientAuthSetting:
         settings.prefix === "ssl.quorum."
-          ? "admin.needClientAuth=false, which lets any client read session IDs and private paths"
+          ? "admin.needClientAuth=false, which lets any client read session IDs and private paths, and " +
+            "disables x509 authorization"
           : `${settings.prefix}need.client.auth=false, which lets any client read the metrics`,
     });
     this.#storeMonitor = new StoreMonitor(serverOptions, {

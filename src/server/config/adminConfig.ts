@@ -98,6 +98,13 @@ export function buildAdminConfig(settings: Settings, hasConfigFile: boolean): Ad
     const reason = `lets anyone who can reach port ${port} download and replace all data`;
     warnAboutSetting(settings, "admin.openToAnyone", reason, "remove the setting and configure a superuser");
   }
+  if (settings.getBoolean("admin.needClientAuth") && !settings.getBoolean("admin.forceHttps"))
+    warnAboutSetting(
+      settings,
+      "admin.needClientAuth",
+      "applies only to HTTPS, and the AdminServer answers plain HTTP without a certificate",
+      "set admin.forceHttps=true, which needs ssl.quorum.keyStore.location and ssl.quorum.trustStore.location",
+    );
   return adminConfig;
 }
 
@@ -152,16 +159,7 @@ function readAdminTls(settings: Settings): AdminTlsConfig | null {
   const isHttpsForced = settings.getBoolean("admin.forceHttps");
   const hasPortUnification = settings.getBoolean("admin.portUnification");
   const isCertificateRequired = settings.getBoolean("admin.needClientAuth");
-  if (!isHttpsForced && !hasPortUnification) {
-    if (isCertificateRequired)
-      warnAboutSetting(
-        settings,
-        "admin.needClientAuth",
-        "has no effect without HTTPS, so the AdminServer answers clients that have no certificate",
-        "set admin.forceHttps=true",
-      );
-    return null;
-  }
+  if (!isHttpsForced && !hasPortUnification) return null;
   return {
     allowsPlaintext: !isHttpsForced,
     shouldReload: settings.getBoolean("sslQuorumReloadCertFiles"),

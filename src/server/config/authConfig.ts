@@ -181,8 +181,8 @@ function warnIfNotEnforced(settings: Settings, isEnabled: boolean, schemes: read
     );
   else if (!isEnabled && schemes.some(Boolean) && settings.find("enforce.auth.enabled") === undefined)
     settings.notices.warn(
-      `${setting} has no effect, so clients can connect without authenticating`,
-      "set enforce.auth.enabled=true",
+      `${setting} has no effect without enforce.auth.enabled=true`,
+      "to reject unknown clients, add that setting, and list only sasl or x509",
     );
 }
 

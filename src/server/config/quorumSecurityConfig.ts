@@ -141,9 +141,9 @@ export function formatOpenPortsWarning(
       : `${quorumPort}, ${electionPort} and ${observerMasterPort}`;
   return (
     `ports ${ports} of server.${myid} may be reachable from other machines, and anyone who connects can ` +
-    "act as a member because neither certificates (sslQuorum, ssl.quorum.clientAuth, portUnification) nor " +
-    "SASL authentication (quorum.auth.serverRequireSasl) is required. Set up a firewall that allows only " +
-    "ensemble members"
+    "act as a member because neither certificates (sslQuorum=true, ssl.quorum.clientAuth=need and " +
+    "portUnification=false) nor SASL authentication (quorum.auth.serverRequireSasl=true) is required. Set " +
+    "up a firewall that allows only ensemble members"
   );
 }
 

@@ -104,12 +104,17 @@ describe("a configuration warning", () => {
     ],
     [
       `${saslSettings}enforce.auth.schemes=sasl`,
-      /has no effect, .*; set enforce\.auth\.enabled=true$/,
+      /has no effect without enforce\.auth\.enabled=true; /,
       "$&\nenforce.auth.enabled=true",
     ],
     [
       "admin.needClientAuth=true",
-      /has no effect without HTTPS, .*; set admin\.forceHttps=true$/,
+      /applies only to HTTPS, .*; set admin\.forceHttps=true,/,
+      "$&\nadmin.forceHttps=true",
+    ],
+    [
+      "admin.needClientAuth=true\nadmin.portUnification=true",
+      /applies only to HTTPS, .*; set admin\.forceHttps=true,/,
       "$&\nadmin.forceHttps=true",
     ],
     [
@@ -123,6 +128,10 @@ describe("a configuration warning", () => {
       expect(getDiagnostics(text)).to.match(pattern);
       expect(getDiagnostics(text.replace(/.*$/, correctedLastLine))).to.equal("");
     });
+
+  it("does not warn about the access to an AdminServer that is disabled", () => {
+    expect(getDiagnostics("admin.needClientAuth=true\nadmin.enableServer=false")).to.equal("");
+  });
 
   it("suggests a hash instead of a password for DigestAuthenticationProvider.superDigest", () => {
     const key = "DigestAuthenticationProvider.superDigest";
