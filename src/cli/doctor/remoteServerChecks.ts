@@ -55,7 +55,7 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
     results.push(result);
     if (result.members !== null)
       pendingServers.push(
-        ...getClientAddresses(result.members, buildConnectOptions(connectionArgs).tls !== undefined),
+        ...getClientAddresses(result.members, server, buildConnectOptions(connectionArgs).tls !== undefined),
       );
   }
   const successfulResults = results.filter(({ error }) => error === null);
@@ -203,12 +203,19 @@ function parseServerList(connectString: string): string[] {
   }
 }
 
-/** Returns the members' client addresses. A wildcard address is replaced with the member's quorum host. */
-function getClientAddresses(members: QuorumConfig, usesTls: boolean): string[] {
-  return [...members.servers.values()].flatMap((server) => {
+/**
+ * Returns the members' client addresses that accept the same kind of connection as `queriedServer`. A
+ * wildcard address is replaced with the member's quorum host.
+ */
+function getClientAddresses(members: QuorumConfig, queriedServer: string, usesTls: boolean): string[] {
+  const servers = [...members.servers.values()];
+  const [{ port }] = parseConnectString(queriedServer).servers;
+  // With port unification, the plaintext port also accepts TLS.
+  const canUsePlaintextPort = !usesTls || servers.some(({ clientAddress }) => clientAddress?.port === port);
+  return servers.flatMap((server) => {
     const { addresses, secureClientAddress } = server;
-    // With port unification, the plaintext port also accepts TLS.
-    const clientAddress = (usesTls ? secureClientAddress : undefined) ?? server.clientAddress;
+    const clientAddress =
+      (usesTls ? secureClientAddress : undefined) ?? (canUsePlaintextPort ? server.clientAddress : null);
     if (clientAddress === null || clientAddress.port === 0) return [];
     const isWildcard = ["0.0.0.0", "::", "0:0:0:0:0:0:0:0"].includes(clientAddress.host);
     return [formatHostPort(isWildcard ? addresses[0].host : clientAddress.host, clientAddress.port)];

@@ -13,6 +13,8 @@ import { FULL_VERSION } from "../../../src/core/metrics/apacheVersion.ts";
 import { startServer } from "../../../src/index.ts";
 import { getPackageVersion } from "../../../src/server/runtime/productVersion.ts";
 import { TestEnsemble } from "../../ensemble/testEnsemble.ts";
+import { createCertificate } from "../../harness/certificates.ts";
+import { findFreePorts } from "../../harness/freePorts.ts";
 import { skipUnless } from "../../harness/platform.ts";
 import { join } from "../../harness/portablePaths.ts";
 import { RawClient } from "../../harness/rawClient.ts";
@@ -57,6 +59,49 @@ describe("zabra doctor with an ensemble", function () {
     for (const { dir } of ensemble.members)
       expect(needsAction(await diagnoseDataDir(dir)), dir).to.equal(false);
   });
+});
+
+describe("zabra doctor over TLS, with plaintext ports in the server.N lines", function () {
+  this.timeout(60_000);
+  let ensemble: TestEnsemble;
+  afterEach(() => ensemble.close());
+
+  for (const isUnified of [false, true])
+    it(`${isUnified ? "queries" : "skips"} these ports ${isUnified ? "with" : "without"} port unification`, async () => {
+      ensemble = await TestEnsemble.create(2);
+      const { members } = ensemble;
+      const store = `${members[0].dir}.pem`;
+      writeFileSync(store, createCertificate({ hosts: ["127.0.0.1"] }).pem);
+      const ports = await findFreePorts(4);
+      const lines = members.map(({ sid, serverAddress }, i) => [
+        `server.${sid}`,
+        `${serverAddress};127.0.0.1:${ports[i]}`,
+      ]);
+      const serving = members.map((member) => member.waitForLog(/^ready: serving/));
+      await Promise.all(
+        members.map((member, i) =>
+          member.start({
+            ...Object.fromEntries(lines),
+            clientPort: ports[i],
+            clientPortAddress: "127.0.0.1",
+            secureClientPort: ports[i + 2],
+            "client.portUnification": isUnified,
+            "ssl.keyStore.location": store,
+            "ssl.trustStore.location": store,
+          }),
+        ),
+      );
+      await Promise.all(serving);
+      const { state, findings } = await withProgress("", () =>
+        diagnoseServers({
+          ...createDefaultConnectionArgs(),
+          server: `127.0.0.1:${ports[isUnified ? 0 : 2]}`,
+          pem: { ca: store, cert: store, key: store },
+        }),
+      );
+      expect(findings.filter(({ kind }) => kind === "server")).to.deep.equal([]);
+      expect(state).to.include(isUnified ? "2 of 2 servers" : "1 of 1 servers");
+    });
 });
 
 describe("zabra doctor with a server that rejects clients", () => {
