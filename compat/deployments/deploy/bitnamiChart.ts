@@ -74,6 +74,8 @@ for (const kind of ["Zabra", "ZooKeeper"] as const) {
     for (const pod of pods.toReversed()) {
       await pod.stop();
       machines.reassignAddresses(new Map([[pod.number, `10.0.0.${++lastOctet}`]]));
+      // The kubelet gives a pod its own address at once. ZooKeeper resolves that address only at startup.
+      if (kind === "ZooKeeper") hostsFile.publish();
       await pod.start(kind);
       setTimeout(() => hostsFile.publish(), dnsDelayMs);
       await waitUntil(`${pod.name} is ready`, () => pod.isReady);
