@@ -48,18 +48,16 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
   const results: QueryResult[] = [];
   const specifiedServers = new Set(parseServerList(name));
   const pendingServers = [...specifiedServers];
+  const { tls = false } = buildConnectOptions(connectionArgs);
   for (let server = pendingServers.shift(); server !== undefined; server = pendingServers.shift()) {
     if (results.some((result) => result.server === server)) continue;
     setProgress(`querying ${server}`);
     const result = await queryServer(connectionArgs, server, specifiedServers.has(server));
     results.push(result);
     if (result.members !== null)
-      pendingServers.push(
-        ...getClientAddresses(result.members, server, buildConnectOptions(connectionArgs).tls !== undefined),
-      );
+      pendingServers.push(...getClientAddresses(result.members, tls !== false, specifiedServers.size));
   }
   const successfulResults = results.filter(({ error }) => error === null);
-  const { tls = false } = buildConnectOptions(connectionArgs);
   const statuses = await Promise.all(
     results.map(({ server, mayReportHealth }) => queryMemberStatus(server, tls, mayReportHealth)),
   );
@@ -203,19 +201,14 @@ function parseServerList(connectString: string): string[] {
   }
 }
 
-/**
- * Returns the members' client addresses that accept the same kind of connection as `queriedServer`. A
- * wildcard address is replaced with the member's quorum host.
- */
-function getClientAddresses(members: QuorumConfig, queriedServer: string, usesTls: boolean): string[] {
-  const servers = [...members.servers.values()];
-  const [{ port }] = parseConnectString(queriedServer).servers;
-  // With port unification, the plaintext port also accepts TLS.
-  const canUsePlaintextPort = !usesTls || servers.some(({ clientAddress }) => clientAddress?.port === port);
-  return servers.flatMap((server) => {
+/** Returns the members' client addresses. A wildcard address is replaced with the member's quorum host. */
+function getClientAddresses(members: QuorumConfig, usesTls: boolean, specifiedCount: number): string[] {
+  // A plaintext port accepts TLS only with port unification, so it is tried only if members may be missing.
+  const triesPlaintextPort = !usesTls || specifiedCount < members.servers.size;
+  return [...members.servers.values()].flatMap((server) => {
     const { addresses, secureClientAddress } = server;
     const clientAddress =
-      (usesTls ? secureClientAddress : undefined) ?? (canUsePlaintextPort ? server.clientAddress : null);
+      (usesTls ? secureClientAddress : undefined) ?? (triesPlaintextPort ? server.clientAddress : null);
     if (clientAddress === null || clientAddress.port === 0) return [];
     const isWildcard = ["0.0.0.0", "::", "0:0:0:0:0:0:0:0"].includes(clientAddress.host);
     return [formatHostPort(isWildcard ? addresses[0].host : clientAddress.host, clientAddress.port)];

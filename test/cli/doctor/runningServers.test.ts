@@ -64,44 +64,53 @@ describe("zabra doctor with an ensemble", function () {
 describe("zabra doctor over TLS, with plaintext ports in the server.N lines", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
+  beforeEach(async () => (ensemble = await TestEnsemble.create(3)));
   afterEach(() => ensemble.close());
 
-  for (const isUnified of [false, true])
-    it(`${isUnified ? "queries" : "skips"} these ports ${isUnified ? "with" : "without"} port unification`, async () => {
-      ensemble = await TestEnsemble.create(2);
-      const { members } = ensemble;
-      const store = `${members[0].dir}.pem`;
-      writeFileSync(store, createCertificate({ hosts: ["127.0.0.1"] }).pem);
-      const ports = await findFreePorts(4);
-      const lines = members.map(({ sid, serverAddress }, i) => [
-        `server.${sid}`,
-        `${serverAddress};127.0.0.1:${ports[i]}`,
-      ]);
-      const serving = members.map((member) => member.waitForLog(/^ready: serving/));
-      await Promise.all(
-        members.map((member, i) =>
-          member.start({
-            ...Object.fromEntries(lines),
-            clientPort: ports[i],
-            clientPortAddress: "127.0.0.1",
-            secureClientPort: ports[i + 2],
-            "client.portUnification": isUnified,
-            "ssl.keyStore.location": store,
-            "ssl.trustStore.location": store,
-          }),
-        ),
-      );
-      await Promise.all(serving);
-      const { state, findings } = await withProgress("", () =>
-        diagnoseServers({
-          ...createDefaultConnectionArgs(),
-          server: `127.0.0.1:${ports[isUnified ? 0 : 2]}`,
-          pem: { ca: store, cert: store, key: store },
+  /** Starts the members. Resolves with their TLS addresses, and a function that runs the doctor over TLS. */
+  async function start(isUnified: boolean) {
+    const { members } = ensemble;
+    const store = `${members[0].dir}.pem`;
+    writeFileSync(store, createCertificate({ hosts: ["127.0.0.1"] }).pem);
+    const ports = await findFreePorts(6);
+    const lines = members.map(({ sid, serverAddress }, i) => [
+      `server.${sid}`,
+      `${serverAddress};127.0.0.1:${ports[i]}`,
+    ]);
+    const serving = members.map((member) => member.waitForLog(/^ready: serving/));
+    await Promise.all(
+      members.map((member, i) =>
+        member.start({
+          ...Object.fromEntries(lines),
+          clientPort: ports[i],
+          clientPortAddress: "127.0.0.1",
+          secureClientPort: ports[i + 3],
+          "client.portUnification": isUnified,
+          "ssl.keyStore.location": store,
+          "ssl.trustStore.location": store,
         }),
-      );
-      expect(findings.filter(({ kind }) => kind === "server")).to.deep.equal([]);
-      expect(state).to.include(isUnified ? "2 of 2 servers" : "1 of 1 servers");
-    });
+      ),
+    );
+    await Promise.all(serving);
+    const args = { ...createDefaultConnectionArgs(), pem: { ca: store, cert: store, key: store } };
+    return {
+      addresses: ports.slice(3).map((port) => `127.0.0.1:${port}`),
+      diagnoseOverTls: (server: string) => withProgress("", () => diagnoseServers({ ...args, server })),
+    };
+  }
+
+  it("does not query these ports if all members are specified", async () => {
+    const { addresses, diagnoseOverTls } = await start(false);
+    const { state, findings } = await diagnoseOverTls(addresses.join());
+    expect(findings.filter(({ kind }) => kind === "server")).to.deep.equal([]);
+    expect(state).to.equal("3 of 3 servers responding");
+  });
+
+  it("finds the other members on these ports with port unification", async () => {
+    const { addresses, diagnoseOverTls } = await start(true);
+    const { members = [] } = await diagnoseOverTls(addresses[0]);
+    expect(members.map(({ id }) => id)).to.include.members([1, 2, 3]);
+  });
 });
 
 describe("zabra doctor with a server that rejects clients", () => {
