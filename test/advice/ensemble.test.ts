@@ -98,7 +98,7 @@ describe("advice for an ensemble member", function () {
   }
 
   before(function () {
-    skipUnless(this, "linux");
+    skipUnless(this, "linux", "loopbackRange");
   });
   beforeEach(async () => {
     ensemble = await TestEnsemble.create(3, [], { preAllocSize: 16 }, getHost);
