@@ -1,17 +1,26 @@
 import { expect } from "chai";
+import { SchedulingDelayEstimator } from "../../../../src/server/disk/fsyncTiming.ts";
 import { BuiltinStubs } from "../../../harness/builtinStubs.ts";
+import { getLoadFactor } from "../../../harness/loadFactor.ts";
 import { RawClient } from "../../../harness/rawClient.ts";
 import { stubSyncs } from "../../../harness/syncStub.ts";
 import { AdminTestServer } from "../admin/adminServer.ts";
 
-const delayMs = 1200;
+// Slow requests are logged once per cause and ten seconds, so opening the session must not be slow.
+const thresholdMs = Math.round(400 * Math.min(getLoadFactor(), 5));
+const delayMs = 3 * thresholdMs;
 
 describe("the log messages about a slow write", function () {
   this.timeout(60_000);
   const stubs = new BuiltinStubs();
   let server: AdminTestServer;
   beforeEach(async () => {
-    server = await AdminTestServer.start(["fsync.warningthresholdms=400", "request.warningthresholdms=400"]);
+    // A probe that is pending during a pause would subtract the pause from the sync's duration.
+    stubs.wrap(SchedulingDelayEstimator.prototype, "measure", async () => undefined);
+    server = await AdminTestServer.start([
+      `fsync.warningthresholdms=${thresholdMs}`,
+      `request.warningthresholdms=${thresholdMs}`,
+    ]);
   });
   afterEach(async () => {
     stubs.restore();
@@ -45,7 +54,7 @@ describe("the log messages about a slow write", function () {
   it("blame the disk if the sync was still pending after several short pauses", async () => {
     const pauseAndContinue = (sync: () => void, remainingCount: number): void => {
       if (remainingCount === 0) return sync();
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, thresholdMs);
       setTimeout(() => pauseAndContinue(sync, remainingCount - 1), 1);
     };
     const warnings = await write((sync) => pauseAndContinue(sync, 6));
