@@ -1,7 +1,7 @@
 import { expect } from "chai";
-import { SchedulingDelayEstimator } from "../../../../src/server/disk/fsyncTiming.ts";
 import { BuiltinStubs } from "../../../harness/builtinStubs.ts";
 import { getLoadFactor } from "../../../harness/loadFactor.ts";
+import { waitFor } from "../../../harness/poll.ts";
 import { RawClient } from "../../../harness/rawClient.ts";
 import { stubSyncs } from "../../../harness/syncStub.ts";
 import { AdminTestServer } from "../admin/adminServer.ts";
@@ -15,8 +15,6 @@ describe("the log messages about a slow write", function () {
   const stubs = new BuiltinStubs();
   let server: AdminTestServer;
   beforeEach(async () => {
-    // A probe that is pending during a pause would subtract the pause from the sync's duration.
-    stubs.wrap(SchedulingDelayEstimator.prototype, "measure", async () => undefined);
     server = await AdminTestServer.start([
       `fsync.warningthresholdms=${thresholdMs}`,
       `request.warningthresholdms=${thresholdMs}`,
@@ -30,6 +28,9 @@ describe("the log messages about a slow write", function () {
   /** Creates a znode, whose sync is started by `startSync`, and returns the resulting warnings. */
   async function write(startSync: (sync: () => void) => void): Promise<string> {
     const client = await RawClient.openSession(server.port);
+    // If the probe of `SchedulingDelayEstimator` were pending during a pause, it would absorb the pause.
+    const isIdle = (): boolean => !process.getActiveResourcesInfo().includes("FSReqCallback");
+    await waitFor("the end of all file operations", isIdle, { timeoutMs: 30_000, intervalMs: 5 });
     const warningCount = server.warnings.length;
     stubSyncs(stubs, startSync);
     await client.create("/a");
