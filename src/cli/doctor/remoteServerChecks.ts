@@ -4,6 +4,7 @@ import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { parseConnectString } from "../../client/connectString.ts";
 import { NoAuthError, NoNodeError, SessionClosedRequireAuthError } from "../../client/errors.ts";
 import { connect } from "../../client/node/nodeClient.ts";
+import type { TlsOptions } from "../../client/node/tls.ts";
 import { getConnectFailure } from "../../client/session/connectErrors.ts";
 import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
 import { isReady } from "../../core/metrics/healthChecks.ts";
@@ -31,8 +32,18 @@ interface QueryResult {
   readonly needsCredentials?: boolean;
   /** Whether the server accepted the connection and then closed or reset it. */
   readonly wasClosed?: boolean;
+  /** Whether the server closed the connection during the TLS handshake, or did not answer with TLS. */
+  readonly mayBePlaintext?: boolean;
   /** False if the server is known to be ZooKeeper or an earlier release. */
   readonly mayReportHealth: boolean;
+}
+
+interface QueryResults {
+  readonly results: readonly QueryResult[];
+  /** The status of each server in `results`. */
+  readonly statuses: readonly MemberStatus[];
+  /** The members' plaintext ports that closed a TLS connection, which says nothing about their health. */
+  readonly portsWithoutTls: readonly QueryResult[];
 }
 
 /** Timeout for querying one server, in ms. */
@@ -45,22 +56,9 @@ const closeErrorCodes = ["CLOSED_BY_SERVER", "ECONNRESET", "EPIPE"];
  */
 export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<Diagnosis> {
   const name = connectionArgs.server ?? "";
-  const results: QueryResult[] = [];
-  const specifiedServers = new Set(parseServerList(name));
-  const pendingServers = [...specifiedServers];
   const { tls = false } = buildConnectOptions(connectionArgs);
-  for (let server = pendingServers.shift(); server !== undefined; server = pendingServers.shift()) {
-    if (results.some((result) => result.server === server)) continue;
-    setProgress(`querying ${server}`);
-    const result = await queryServer(connectionArgs, server, specifiedServers.has(server));
-    results.push(result);
-    if (result.members !== null)
-      pendingServers.push(...getClientAddresses(result.members, tls !== false, specifiedServers.size));
-  }
+  const { results, statuses, portsWithoutTls } = await queryServers(connectionArgs, tls);
   const successfulResults = results.filter(({ error }) => error === null);
-  const statuses = await Promise.all(
-    results.map(({ server, mayReportHealth }) => queryMemberStatus(server, tls, mayReportHealth)),
-  );
   const rows = statuses.map(({ row }) => row);
   const query = (address: string): Promise<MemberStatus> => queryMemberStatus(address, tls, true);
   const duplicates = await Promise.all(
@@ -77,7 +75,7 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
     ...checkMembershipAgreement(
       successfulResults.filter(({ needsCredentials }) => needsCredentials !== true),
     ),
-    ...noteSkippedChecks(results, statuses),
+    ...noteSkippedChecks(results, statuses, portsWithoutTls),
     ...checkVersions(rows),
   ];
   const memberCount = Math.max(0, ...successfulResults.map(({ members }) => members?.servers.size ?? 0));
@@ -90,6 +88,42 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
     "the configuration, the data files and the sequence counters; to check them, run zabra doctor " +
     "<zoo.cfg> on each server's host";
   return { name, findings, state, lockOwner: null, repair: null, members: rows, notChecked };
+}
+
+/** Queries the specified servers, and the other members that they name. */
+async function queryServers(connectionArgs: ConnectionArgs, tls: TlsOptions | false): Promise<QueryResults> {
+  const results: QueryResult[] = [];
+  const specifiedServers = new Set(parseServerList(connectionArgs.server ?? ""));
+  const servers = new Set(specifiedServers);
+  const plaintextPorts = new Set<string>();
+  for (const server of servers) {
+    setProgress(`querying ${server}`);
+    const result = await queryServer(connectionArgs, server, specifiedServers.has(server));
+    results.push(result);
+    if (result.members === null) continue;
+    const mayLackMembers = specifiedServers.size < result.members.servers.size;
+    for (const { address, isSecure } of getClientAddresses(result.members, tls !== false)) {
+      if (servers.has(address)) continue;
+      // A plaintext port accepts TLS only with port unification, which the membership does not show.
+      if (tls !== false && !isSecure) {
+        if (!mayLackMembers) continue;
+        plaintextPorts.add(address);
+      }
+      servers.add(address);
+    }
+  }
+  const statuses = await Promise.all(
+    results.map(({ server, mayReportHealth }) => queryMemberStatus(server, tls, mayReportHealth)),
+  );
+  const lacksTls = results.map(
+    ({ server, mayBePlaintext = false, wasClosed = false }, i) =>
+      plaintextPorts.has(server) && (mayBePlaintext || wasClosed) && statuses[i].row.role === null,
+  );
+  return {
+    results: results.filter((_, i) => !lacksTls[i]),
+    statuses: statuses.filter((_, i) => !lacksTls[i]),
+    portsWithoutTls: results.filter((_, i) => lacksTls[i]),
+  };
 }
 
 function checkServer(
@@ -144,7 +178,11 @@ function checkServer(
 }
 
 /** Names the servers that responded, but could not be checked completely. */
-function noteSkippedChecks(results: readonly QueryResult[], statuses: readonly MemberStatus[]): Finding[] {
+function noteSkippedChecks(
+  results: readonly QueryResult[],
+  statuses: readonly MemberStatus[],
+  portsWithoutTls: readonly QueryResult[],
+): Finding[] {
   const createNote = (servers: readonly QueryResult[], cause: string, next: string): Finding[] =>
     servers.length === 0
       ? []
@@ -158,6 +196,11 @@ function noteSkippedChecks(results: readonly QueryResult[], statuses: readonly M
           },
         ];
   return [
+    ...createNote(
+      portsWithoutTls,
+      "not checked, because the membership lists only this plaintext port, which closed the TLS connection",
+      "list the TLS address of every member in --server",
+    ),
     ...createNote(
       results.filter(({ needsCredentials }) => needsCredentials),
       "the membership was not checked, because reading it requires authentication",
@@ -202,16 +245,17 @@ function parseServerList(connectString: string): string[] {
 }
 
 /** Returns the members' client addresses. A wildcard address is replaced with the member's quorum host. */
-function getClientAddresses(members: QuorumConfig, usesTls: boolean, specifiedCount: number): string[] {
-  // A plaintext port accepts TLS only with port unification, so it is tried only if members may be missing.
-  const triesPlaintextPort = !usesTls || specifiedCount < members.servers.size;
+function getClientAddresses(
+  members: QuorumConfig,
+  prefersTls: boolean,
+): { address: string; isSecure: boolean }[] {
   return [...members.servers.values()].flatMap((server) => {
     const { addresses, secureClientAddress } = server;
-    const clientAddress =
-      (usesTls ? secureClientAddress : undefined) ?? (triesPlaintextPort ? server.clientAddress : null);
+    const clientAddress = (prefersTls ? secureClientAddress : undefined) ?? server.clientAddress;
     if (clientAddress === null || clientAddress.port === 0) return [];
     const isWildcard = ["0.0.0.0", "::", "0:0:0:0:0:0:0:0"].includes(clientAddress.host);
-    return [formatHostPort(isWildcard ? addresses[0].host : clientAddress.host, clientAddress.port)];
+    const address = formatHostPort(isWildcard ? addresses[0].host : clientAddress.host, clientAddress.port);
+    return [{ address, isSecure: clientAddress === secureClientAddress }];
   });
 }
 
@@ -241,9 +285,16 @@ async function queryServer(
     const hint = isSpecified ? "" : " (no credentials were sent; to send them, add this server to --server)";
     const needsCredentials = error instanceof SessionClosedRequireAuthError || error instanceof NoAuthError;
     const message = needsCredentials ? null : getErrorMessage(error) + hint;
-    const reasons = getConnectFailure(error)?.reasons ?? [];
-    const wasClosed = reasons.some((reason) => closeErrorCodes.includes(getErrorCode(reason) ?? ""));
-    return { server, error: message, members: null, needsCredentials, wasClosed, mayReportHealth: true };
+    const codes = (getConnectFailure(error)?.reasons ?? []).map((reason) => getErrorCode(reason) ?? "");
+    return {
+      server,
+      error: message,
+      members: null,
+      needsCredentials,
+      wasClosed: codes.some((code) => closeErrorCodes.includes(code)),
+      mayBePlaintext: codes.includes("PLAINTEXT_PORT"),
+      mayReportHealth: true,
+    };
   }
 }
 

@@ -92,7 +92,8 @@ describe("zabra doctor over TLS, with plaintext ports in the server.N lines", fu
       ),
     );
     await Promise.all(serving);
-    const args = { ...createDefaultConnectionArgs(), pem: { ca: store, cert: store, key: store } };
+    const pem = { ca: store, cert: store, key: store };
+    const args = { ...createDefaultConnectionArgs(), pem, timeoutMs: 4000 };
     return {
       addresses: ports.slice(3).map((port) => `127.0.0.1:${port}`),
       diagnoseOverTls: (server: string) => withProgress("", () => diagnoseServers({ ...args, server })),
@@ -104,6 +105,24 @@ describe("zabra doctor over TLS, with plaintext ports in the server.N lines", fu
     const { state, findings } = await diagnoseOverTls(addresses.join());
     expect(findings.filter(({ kind }) => kind === "server")).to.deep.equal([]);
     expect(state).to.equal("3 of 3 servers responding");
+  });
+
+  it("does not blame a member whose plaintext port rejects TLS", async () => {
+    const { addresses, diagnoseOverTls } = await start(false);
+    const { state, findings } = await diagnoseOverTls(addresses[0]);
+    const serverFindings = findings.filter(({ kind }) => kind === "server");
+    expect(serverFindings.map(({ weight }) => weight)).to.deep.equal(["note"]);
+    expect(serverFindings[0].next).to.contain("TLS address of every member");
+    expect(state).to.equal("1 of 1 servers responding; specify all 3 members to compare them");
+  });
+
+  it("reports a stopped member that it was not given", async () => {
+    const { addresses, diagnoseOverTls } = await start(false);
+    await ensemble.members[2].stop();
+    const { findings } = await diagnoseOverTls(addresses[0]);
+    expect(findings.some(({ weight, cause }) => weight === "refused" && /refused/i.test(cause))).to.equal(
+      true,
+    );
   });
 
   it("finds the other members on these ports with port unification", async () => {
