@@ -42,7 +42,7 @@ interface QueryResults {
   readonly results: readonly QueryResult[];
   /** The status of each server in `results`. */
   readonly statuses: readonly MemberStatus[];
-  /** The members' plaintext ports that closed a TLS connection, which says nothing about their health. */
+  /** The members' plaintext ports that closed a TLS handshake, which says nothing about their health. */
   readonly portsWithoutTls: readonly QueryResult[];
 }
 
@@ -116,8 +116,8 @@ async function queryServers(connectionArgs: ConnectionArgs, tls: TlsOptions | fa
     results.map(({ server, mayReportHealth }) => queryMemberStatus(server, tls, mayReportHealth)),
   );
   const lacksTls = results.map(
-    ({ server, mayBePlaintext = false, wasClosed = false }, i) =>
-      plaintextPorts.has(server) && (mayBePlaintext || wasClosed) && statuses[i].row.role === null,
+    ({ server, mayBePlaintext }, i) =>
+      plaintextPorts.has(server) && mayBePlaintext === true && statuses[i].row.role === null,
   );
   return {
     results: results.filter((_, i) => !lacksTls[i]),
@@ -198,7 +198,7 @@ function noteSkippedChecks(
   return [
     ...createNote(
       portsWithoutTls,
-      "not checked, because the membership lists only this plaintext port, which closed the TLS connection",
+      "not checked, because the server closed the connection during the TLS handshake, as a plaintext port does",
       "list the TLS address of every member in --server",
     ),
     ...createNote(

@@ -68,7 +68,7 @@ describe("zabra doctor over TLS, with plaintext ports in the server.N lines", fu
   afterEach(() => ensemble.close());
 
   /** Starts the members. Resolves with their TLS addresses, and a function that runs the doctor over TLS. */
-  async function start(isUnified: boolean) {
+  async function start(isUnified: boolean, lastMemberSettings = {}) {
     const { members } = ensemble;
     const store = `${members[0].dir}.pem`;
     writeFileSync(store, createCertificate({ hosts: ["127.0.0.1"] }).pem);
@@ -88,6 +88,7 @@ describe("zabra doctor over TLS, with plaintext ports in the server.N lines", fu
           "client.portUnification": isUnified,
           "ssl.keyStore.location": store,
           "ssl.trustStore.location": store,
+          ...(i === 2 ? lastMemberSettings : {}),
         }),
       ),
     );
@@ -123,6 +124,14 @@ describe("zabra doctor over TLS, with plaintext ports in the server.N lines", fu
     expect(findings.some(({ weight, cause }) => weight === "refused" && /refused/i.test(cause))).to.equal(
       true,
     );
+  });
+
+  it("reports a member whose unified port rejects the client certificate", async () => {
+    const otherStore = `${ensemble.members[2].dir}.pem`;
+    writeFileSync(otherStore, createCertificate({ hosts: ["localhost"] }).pem);
+    const { addresses, diagnoseOverTls } = await start(true, { "ssl.trustStore.location": otherStore });
+    const { findings } = await diagnoseOverTls(addresses[0]);
+    expect(findings.filter(({ weight }) => weight === "refused")).to.have.lengthOf(1);
   });
 
   it("finds the other members on these ports with port unification", async () => {
