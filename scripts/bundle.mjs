@@ -160,13 +160,17 @@ async function compile() {
   }
 }
 
+/** Tries twice, because another process can take the port that the script has chosen for its server. */
 async function createCodeCache(script) {
-  try {
-    await runNode([join(root, "scripts", script)], { timeout: 60_000 });
-  } catch ({ stderr }) {
-    process.stderr.write(
-      `failed to create the V8 code cache, so startup will be slightly slower: ${stderr}\n`,
-    );
+  for (const consequence of ["the build tries again", "startup will be slightly slower"]) {
+    try {
+      await runNode([join(root, "scripts", script)], { timeout: 60_000 });
+      return;
+    } catch ({ stdout, stderr, code, signal }) {
+      // The server logs to stdout.
+      const cause = `${script} ended with ${signal ?? `exit code ${code}`}\n${stdout}${stderr}`;
+      process.stderr.write(`failed to create the V8 code cache, so ${consequence}: ${cause}\n`);
+    }
   }
 }
 
