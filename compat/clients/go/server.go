@@ -156,6 +156,9 @@ func (s *server) lastLogLine() string {
 	return lines[len(lines)-1]
 }
 
+// allocatedPorts holds the results of freePort, because a port stays free until its server has started.
+var allocatedPorts sync.Map
+
 // freePort returns a free port below the ephemeral port range. A client that keeps dialing a closed port in
 // that range can end up connected to itself.
 func freePort() (int, error) {
@@ -164,7 +167,9 @@ func freePort() (int, error) {
 		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err == nil {
 			listener.Close()
-			return port, nil
+			if _, isAllocated := allocatedPorts.LoadOrStore(port, true); !isAllocated {
+				return port, nil
+			}
 		}
 	}
 	return 0, fmt.Errorf("no free port")

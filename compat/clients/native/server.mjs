@@ -6,6 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const launchTimeoutMs = 60_000;
+/** The results of `findFreePort`, because a port stays free until its server has started. */
+const allocatedPorts = new Set();
 
 /**
  * Returns a free port below the ephemeral port range. With a port inside that range, a retrying client could
@@ -14,6 +16,8 @@ const launchTimeoutMs = 60_000;
 async function findFreePort() {
   for (;;) {
     const port = 12_000 + Math.floor(Math.random() * 18_000);
+    if (allocatedPorts.has(port)) continue;
+    allocatedPorts.add(port);
     const server = createServer();
     const isFree = await new Promise((resolve) => {
       server.once("error", () => resolve(false));

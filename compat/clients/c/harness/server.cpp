@@ -5,7 +5,9 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <fstream>
+#include <mutex>
 #include <random>
+#include <set>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -27,6 +29,10 @@ sockaddr_in loopbackAddress(int port) {
 } // namespace
 
 int findFreePort() {
+  // A port stays free until its server has started, so it must not be returned twice.
+  static std::set<int> allocatedPorts;
+  static std::mutex mutex;
+  const std::lock_guard<std::mutex> lock(mutex);
   std::random_device random;
   for (int attempt = 0; attempt < 200; attempt++) {
     const int port = 12000 + random() % 18000, enable = 1;
@@ -35,7 +41,7 @@ int findFreePort() {
     setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &enable, sizeof enable);
     const bool isFree = bind(probe, reinterpret_cast<const sockaddr *>(&address), sizeof address) == 0;
     close(probe);
-    if (isFree) return port;
+    if (isFree && allocatedPorts.insert(port).second) return port;
   }
   throw AssertionFailure("no free port");
 }

@@ -28,6 +28,9 @@ public final class Server {
   /** Running server processes, which a shutdown hook kills when the JVM exits. */
   private static final Set<Process> RUNNING_PROCESSES = ConcurrentHashMap.newKeySet();
 
+  /** The results of findFreePort, because a port stays free until its server has started. */
+  private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
+
   static {
     Runtime.getRuntime()
         .addShutdownHook(new Thread(() -> RUNNING_PROCESSES.forEach(Process::destroyForcibly)));
@@ -140,7 +143,7 @@ public final class Server {
     for (int attempt = 0; attempt < 200; attempt++) {
       int port = ThreadLocalRandom.current().nextInt(12_000, 30_000);
       try (ServerSocket probe = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
-        return probe.getLocalPort();
+        if (ALLOCATED_PORTS.add(port)) return probe.getLocalPort();
       } catch (IOException error) {
         continue;
       }

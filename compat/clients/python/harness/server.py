@@ -19,12 +19,17 @@ admin.enableServer=false
 """
 # Running servers, which are killed however the run ends.
 running_servers = set()
+# The results of find_free_port, because a port stays free until its server has started.
+allocated_ports = set()
 
 
 def find_free_port():
     """Returns a free port below the ephemeral range, where a retrying client could connect to itself."""
     for _ in range(200):
         port = random.randrange(12000, 30000)
+        if port in allocated_ports:
+            continue
+        allocated_ports.add(port)
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:

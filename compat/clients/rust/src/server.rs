@@ -1,5 +1,6 @@
 //! A server process started by the launcher, with its own directory and port.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::CommandExt;
@@ -116,9 +117,12 @@ pub fn fixture_path(name: &str) -> PathBuf {
 /// Returns a free port below the ephemeral port range, so that a client retrying a closed port cannot connect
 /// to itself.
 pub fn free_port() -> u16 {
+    // A port stays free until its server has started, so it must not be returned twice.
+    static ALLOCATED_PORTS: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     let offset = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos() % 18000;
     (0..18000)
         .map(|step| 12000 + ((offset + step) % 18000) as u16)
+        .filter(|port| ALLOCATED_PORTS.lock().unwrap().insert(*port))
         .find(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok())
         .expect("no free port")
 }
