@@ -87,6 +87,9 @@ async function assertDisruptionBudgets(namespace: string, name: string): Promise
     assert.ok(protectedCount > replicas / 2);
     await kubectl("--namespace", namespace, "scale", "statefulset", name, `--replicas=${replicas}`);
     await eventually(async () => {
+      // Kubernetes recomputes the status only when a pod or the budget changes. Scaling changes no pod if the
+      // pod of an earlier size has not been deleted yet.
+      await kubectl("--namespace", namespace, "annotate", "pdb", name, "--overwrite", `at=${Date.now()}`);
       const actual = await kubectl("--namespace", namespace, "get", "pdb", name, statusFormat);
       assert.equal(actual, `${replicas} ${protectedCount}`);
     });

@@ -26,6 +26,10 @@ const timeoutMs = 300_000;
 const writerCount = 3;
 const idleClientCount = 50;
 
+function signalContainer(id: string, signal: "STOP" | "KILL"): Promise<string> {
+  return execCommand("ctr", ["--namespace=k8s.io", "tasks", "kill", `--signal=${signal}`, id]);
+}
+
 /**
  * Client and kubectl helpers for the `zookeeper` StatefulSet in a namespace, deployed from the manifest or
  * the chart.
@@ -224,12 +228,31 @@ export class Ensemble {
   }
 
   /**
+   * Runs `scaleDown` and kills the given pods while they terminate. Suspends them first, so that they cannot
+   * leave the ensemble gracefully.
+   */
+  async killDuringScaleDown(ordinals: readonly number[], scaleDown: () => Promise<unknown>): Promise<void> {
+    const containerIds = await Promise.all(ordinals.map((ordinal) => this.waitForContainer(ordinal)));
+    const names = ordinals.map((ordinal) => `zookeeper-${ordinal}`);
+    const pods = (await this.listPods()).filter(({ metadata }) => names.includes(metadata.name));
+    await Promise.all(containerIds.map((id) => signalContainer(id, "STOP")));
+    await scaleDown();
+    // The kubelet restarts a killed container unless it has already seen the deletion of the pod.
+    for (const { metadata } of pods) {
+      const selector = `--field-selector=reason=Killing,involvedObject.uid=${metadata.uid}`;
+      await eventually(async () => {
+        const events = await this.kubectl("get", "events", selector, "--output=name");
+        assert.match(events, /^event\//m, `the kubelet is not stopping ${metadata.name}`);
+      });
+    }
+    await Promise.all(containerIds.map((id) => signalContainer(id, "KILL")));
+  }
+
+  /**
    * Scales from three pods to five and back. Kills the leader during the scale-up. During the scale-down,
    * kills a terminating pod before it can leave the ensemble.
    */
   async scaleUpAndDown(scale: (replicas: number) => Promise<unknown>): Promise<void> {
-    const killContainer = (id: string): Promise<string> =>
-      execCommand("ctr", ["--namespace=k8s.io", "tasks", "kill", "--signal=KILL", id]);
     const getPodUids = async (): Promise<string[]> =>
       (await this.listPods()).map(({ metadata }) => metadata.uid);
     const uidsBefore = await getPodUids();
@@ -237,13 +260,9 @@ export class Ensemble {
       const leaderContainer = await this.waitForContainer(await eventually(() => this.findLeader()));
       await scale(5);
       await this.waitForContainer(3);
-      await killContainer(leaderContainer);
+      await signalContainer(leaderContainer, "KILL");
       await this.waitForMembers(5);
-      // Freeze the pod so that it cannot leave the ensemble before it is killed.
-      const departingContainer = await this.waitForContainer(4);
-      await execCommand("ctr", ["--namespace=k8s.io", "tasks", "kill", "--signal=STOP", departingContainer]);
-      await scale(3);
-      await killContainer(departingContainer);
+      await this.killDuringScaleDown([4], () => scale(3));
       await this.waitForMembers(3);
     });
     assert.deepEqual(await getPodUids(), uidsBefore, "the first three pods were replaced");

@@ -46,21 +46,8 @@ function waitForLogMatch(ensemble: Ensemble, podName: string, pattern: RegExp): 
   }, logTimeoutMs);
 }
 
-/**
- * Scales to one replica and kills the given pods. Suspends the pods first so that they cannot leave the
- * ensemble gracefully.
- */
-async function scaleToOneAndKill(ensemble: Ensemble, ...ordinals: readonly number[]): Promise<void> {
-  const containerIds = await Promise.all(ordinals.map((ordinal) => ensemble.waitForContainer(ordinal)));
-  const sendSignal = (signal: string): Promise<unknown> =>
-    Promise.all(
-      containerIds.map((id) =>
-        execCommand("ctr", ["--namespace=k8s.io", "tasks", "kill", `--signal=${signal}`, id]),
-      ),
-    );
-  await sendSignal("STOP");
-  await upgradeRelease(ensemble, "replicas=1");
-  await sendSignal("KILL");
+function scaleToOneAndKill(ensemble: Ensemble, ...ordinals: readonly number[]): Promise<void> {
+  return ensemble.killDuringScaleDown(ordinals, () => upgradeRelease(ensemble, "replicas=1"));
 }
 
 export async function checkScaling(ensemble: Ensemble): Promise<void> {
