@@ -29,8 +29,9 @@ export class ParticipationOracle {
     const member = this.#member;
     if (isPreVote(vote) || !member.isVoter(recipientSid)) return;
     const isAbstaining = vote.state === PeerState.LOOKING && vote.leader === member.sid && vote.zxid >= 0n;
+    // A new configuration can restart the election, which drops even the notification that announced it.
+    if (!isAbstaining || vote.config !== this.#ownVote?.config) this.reset();
     if (isAbstaining) this.#ownVote = vote;
-    else this.reset();
   }
 
   /** Forgets the votes of an election that has ended, or in which the member has voted. */
