@@ -4,6 +4,8 @@ import { appendFileSync, readFileSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
 
 const minLoggedMs = 2;
+/** Some short iterations are logged too, because an empty log means that the monitor did not run. */
+const sampleInterval = 50;
 
 /** The kernel updates this value on each scheduler tick, so it can be off by a few milliseconds. */
 function readCpuMs(): number {
@@ -13,10 +15,13 @@ function readCpuMs(): number {
 const logFile = process.env["ITERATION_LOG"];
 if (isMainThread && logFile !== undefined) {
   let previousCpuMs = readCpuMs();
+  let count = 0;
   // An iteration that exceeds the interval is always followed by this timer.
   setInterval(() => {
     const cpuMs = readCpuMs();
-    if (cpuMs - previousCpuMs >= minLoggedMs) appendFileSync(logFile, `${cpuMs - previousCpuMs}\n`);
+    const isSample = ++count % sampleInterval === 0;
+    if (isSample || cpuMs - previousCpuMs >= minLoggedMs)
+      appendFileSync(logFile, `${cpuMs - previousCpuMs}\n`);
     previousCpuMs = cpuMs;
   }, 1).unref();
 }
