@@ -42,7 +42,7 @@ interface QueryResults {
   readonly results: readonly QueryResult[];
   /** The status of each server in `results`. */
   readonly statuses: readonly MemberStatus[];
-  /** The members' plaintext ports that closed a TLS handshake, which says nothing about their health. */
+  /** The members' plaintext ports that closed a TLS handshake, in an ensemble without port unification. */
   readonly portsWithoutTls: readonly QueryResult[];
 }
 
@@ -103,7 +103,6 @@ async function queryServers(connectionArgs: ConnectionArgs, tls: TlsOptions | fa
     if (result.members === null) continue;
     const mayLackMembers = specifiedServers.size < result.members.servers.size;
     for (const { address, isSecure } of getClientAddresses(result.members, tls !== false)) {
-      if (servers.has(address)) continue;
       // A plaintext port accepts TLS only with port unification, which the membership does not show.
       if (tls !== false && !isSecure) {
         if (!mayLackMembers) continue;
@@ -115,9 +114,16 @@ async function queryServers(connectionArgs: ConnectionArgs, tls: TlsOptions | fa
   const statuses = await Promise.all(
     results.map(({ server, mayReportHealth }) => queryMemberStatus(server, tls, mayReportHealth)),
   );
+  // A unified port can also close a handshake, so if any of these ports accepts TLS, all of them must.
+  const usesUnification = results.some(
+    ({ server, error }, i) => plaintextPorts.has(server) && (error === null || statuses[i].row.role !== null),
+  );
   const lacksTls = results.map(
-    ({ server, mayBePlaintext }, i) =>
-      plaintextPorts.has(server) && mayBePlaintext === true && statuses[i].row.role === null,
+    ({ server, mayBePlaintext }) =>
+      !usesUnification &&
+      plaintextPorts.has(server) &&
+      !specifiedServers.has(server) &&
+      mayBePlaintext === true,
   );
   return {
     results: results.filter((_, i) => !lacksTls[i]),
@@ -199,7 +205,7 @@ function noteSkippedChecks(
     ...createNote(
       portsWithoutTls,
       "not checked, because the server closed the connection during the TLS handshake, as a plaintext port does",
-      "list the TLS address of every member in --server",
+      "pass the TLS addresses of all members, separated by commas",
     ),
     ...createNote(
       results.filter(({ needsCredentials }) => needsCredentials),

@@ -97,6 +97,7 @@ describe("zabra doctor over TLS, with plaintext ports in the server.N lines", fu
     const args = { ...createDefaultConnectionArgs(), pem, timeoutMs: 4000 };
     return {
       addresses: ports.slice(3).map((port) => `127.0.0.1:${port}`),
+      plaintextAddresses: ports.slice(0, 3).map((port) => `127.0.0.1:${port}`),
       diagnoseOverTls: (server: string) => withProgress("", () => diagnoseServers({ ...args, server })),
     };
   }
@@ -113,7 +114,7 @@ describe("zabra doctor over TLS, with plaintext ports in the server.N lines", fu
     const { state, findings } = await diagnoseOverTls(addresses[0]);
     const serverFindings = findings.filter(({ kind }) => kind === "server");
     expect(serverFindings.map(({ weight }) => weight)).to.deep.equal(["note"]);
-    expect(serverFindings[0].next).to.contain("TLS address of every member");
+    expect(serverFindings[0].next).to.contain("TLS addresses of all members, separated by commas");
     expect(state).to.equal("1 of 1 servers responding; specify all 3 members to compare them");
   });
 
@@ -132,6 +133,22 @@ describe("zabra doctor over TLS, with plaintext ports in the server.N lines", fu
     const { addresses, diagnoseOverTls } = await start(true, { "ssl.trustStore.location": otherStore });
     const { findings } = await diagnoseOverTls(addresses[0]);
     expect(findings.filter(({ weight }) => weight === "refused")).to.have.lengthOf(1);
+  });
+
+  it("reports a member whose unified port rejects the client certificate during the handshake", async () => {
+    const otherStore = `${ensemble.members[2].dir}.pem`;
+    writeFileSync(otherStore, createCertificate({ hosts: ["localhost"] }).pem);
+    const settings = { "ssl.trustStore.location": otherStore, "ssl.protocol": "TLSv1.2" };
+    const { addresses, diagnoseOverTls } = await start(true, settings);
+    const { findings } = await diagnoseOverTls(addresses[0]);
+    expect(findings.filter(({ weight }) => weight === "refused")).to.have.lengthOf(1);
+  });
+
+  it("reports the members without port unification if it was given a unified port", async () => {
+    const { plaintextAddresses, diagnoseOverTls } = await start(false, { "client.portUnification": true });
+    const { findings } = await diagnoseOverTls(plaintextAddresses[2]);
+    const causes = findings.filter(({ weight }) => weight === "refused").map(({ cause }) => cause);
+    expect(causes.map((cause) => cause.split(" ")[0])).to.have.members(plaintextAddresses.slice(0, 2));
   });
 
   it("finds the other members on these ports with port unification", async () => {
