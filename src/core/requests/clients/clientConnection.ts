@@ -208,6 +208,8 @@ export class ClientConnection implements Watcher, Expirable {
   isOutputHeld = false;
   /** Whether the session owned ephemeral znodes when output was last sent on this connection. */
   mayHoldLock = false;
+  /** Whether the session has been resumed on this connection, but the ConnectResponse is not yet released. */
+  isResuming = false;
   /**
    * On a learner, how often the leader has announced that the session resumed on another connection. A
    * resuming connection starts at -1, because its own resumption is announced too.

@@ -120,12 +120,12 @@ export class SessionLeases {
     if (session === null) return true;
     if (this.#state.suspension !== null) return false;
     if (!this.#needsLease(connection, session)) {
-      connection.mayHoldLock = false;
+      connection.mayHoldLock = connection.isResuming = false;
       if (this.#atRiskLeases.size > 0) this.#untrackConnection(connection);
       return true;
     }
     const nowMs = this.#state.clock.monotonicMs;
-    const canFlush = this.#isLeaseFresh(connection, session);
+    const canFlush = this.#canRelease(connection, session);
     connection.mayHoldLock ||= canFlush;
     let lease = this.#atRiskLeases.get(connection);
     if (lease === undefined) {
@@ -378,6 +378,18 @@ export class SessionLeases {
     );
   }
 
+  /**
+   * Returns whether output may be released now. A client cannot ping until it has the ConnectResponse, which
+   * starts its read timeout, so it counts as active until that response is released.
+   */
+  #canRelease(connection: ClientConnection, session: Session<ClientConnection>): boolean {
+    const { sessions, clock } = this.#state;
+    if (!connection.isResuming) return this.#isLeaseFresh(connection, session);
+    sessions.touch(session, clock.monotonicMs);
+    connection.isResuming = !this.#isLeaseFresh(connection, session);
+    return !connection.isResuming;
+  }
+
   /** Renews ahead of need, so that the lease is still fresh for the next output. */
   #scheduleRenewal(session: Session<ClientConnection>, timeoutMs: number): void {
     const intervalMs = roundTripRatio * timeoutMs;
@@ -390,7 +402,7 @@ export class SessionLeases {
 
   #recheckLease(connection: ClientConnection, lease: LeaseState): void {
     const needsLease = this.#needsLease(connection, lease.session);
-    const canFlush = !needsLease || this.#isLeaseFresh(connection, lease.session);
+    const canFlush = !needsLease || this.#canRelease(connection, lease.session);
     if (canFlush && lease.heldSinceMs !== null) {
       connection.mayHoldLock = needsLease;
       this.#releaseOutput(connection, lease);

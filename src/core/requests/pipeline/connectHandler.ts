@@ -277,6 +277,7 @@ export class ConnectHandler {
     if (session === undefined) return connectResponder.reject(connection);
     this.#attachSession(connection, session);
     this.#commitBarriers.add(connection, barrierZxid);
+    connection.isResuming = true;
     connectResponder.accept(connection);
   }
 

@@ -302,6 +302,25 @@ describe("session lease handling on a learner", () => {
     expect([client.isClosed, client.takeReceived().length]).to.deep.equal([false, 1]);
   });
 
+  it("releases a held ConnectResponse only if the lease outlasts the client's read timeout", () => {
+    const { harness, renewer, client, respond: respondToRenewal } = setUpLearner();
+    const { sessionId, passwd } = client;
+    const resumedClient = harness.accept();
+    resumedClient.connect({ sessionId, passwd, timeOut: timeoutMs });
+    harness.advance(3000);
+    harness.server.asLearner.revalidator.onResponse(sessionId, true, -1n);
+    harness.pump();
+    renewer.tick();
+    harness.advance(4500);
+    respondToRenewal();
+    expect(resumedClient.received).to.deep.equal([]);
+    renewer.tick();
+    respondToRenewal();
+    expect(resumedClient.getConnectResponse().timeOut).to.equal(timeoutMs);
+    const leaseEndMs = (resumedClient.connection.session?.confirmedMs ?? 0) + timeoutMs;
+    expect(leaseEndMs - harness.clock.monotonicMs).to.be.above((timeoutMs * 2) / 3);
+  });
+
   it("holds the reply to the first ephemeral znode if it is committed together with an earlier write", () => {
     const { harness, client, cxids, renewer, respond } = setUpLearner({ ownsZnode: false });
     cxids.length = 0;
@@ -403,6 +422,26 @@ describe("session lease handling on a leader", () => {
     expect(resumedClient.isClosed).to.equal(false);
     harness.advance(9000);
     expect(resumedClient.closeReason).to.equal(leaseNotRenewedReason);
+  });
+
+  it("keeps a resumed session for a full timeout after a late ConnectResponse", () => {
+    const { harness, client, confirmQuorum } = setUpLeader();
+    const resumedClient = harness.accept();
+    resumedClient.connect({ sessionId: client.sessionId, passwd: client.passwd, timeOut: timeoutMs });
+    for (let i = 0; i < 6; i++) {
+      harness.advance(1000);
+      harness.server.asLeader.sessionValidator.onFollowerResponse();
+    }
+    confirmQuorum();
+    harness.advance(2000);
+    expect(resumedClient.received).to.deep.equal([]);
+    confirmQuorum();
+    expect(resumedClient.getConnectResponse().timeOut).to.equal(timeoutMs);
+    const { session } = resumedClient.connection;
+    harness.advance(timeoutMs - 1);
+    expect(session?.closing).to.equal(false);
+    harness.advance(2001);
+    expect(session?.closing).to.equal(true);
   });
 
   it("responds to LEASE only after a quorum confirms leadership", () => {
