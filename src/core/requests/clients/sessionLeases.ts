@@ -464,6 +464,8 @@ export class SessionLeases {
       return deadlineMs;
     // A client that has not learned of its lock may wait for as long as its own read timeout.
     const waitRatio = connection.mayHoldLock ? roundTripRatio : 1 - holdAgeRatio;
-    return Math.max(deadlineMs, heldSinceMs + waitRatio * this.#getTimeoutMs(connection));
+    const waitEndMs = heldSinceMs + waitRatio * this.#getTimeoutMs(connection);
+    // The lease of a resuming client grows without any sign that the client is alive.
+    return connection.isResuming ? waitEndMs : Math.max(deadlineMs, waitEndMs);
   }
 }

@@ -321,6 +321,24 @@ describe("session lease handling on a learner", () => {
     expect(leaseEndMs - harness.clock.monotonicMs).to.be.above((timeoutMs * 2) / 3);
   });
 
+  it("gives up on a held ConnectResponse after 70% of the timeout if every renewal is too slow", () => {
+    const { harness, renewer, client, respond: respondToRenewal } = setUpLearner();
+    const { sessionId, passwd } = client;
+    const resumedClient = harness.accept();
+    resumedClient.connect({ sessionId, passwd, timeOut: timeoutMs });
+    harness.advance(3000);
+    harness.server.asLearner.revalidator.onResponse(sessionId, true, -1n);
+    harness.pump();
+    for (let i = 0; i < 2; i++) {
+      renewer.tick();
+      harness.advance(3495);
+      respondToRenewal();
+    }
+    expect(resumedClient.isClosed).to.equal(false);
+    harness.advance(15);
+    expect([resumedClient.closeReason, resumedClient.received]).to.deep.equal([leaseNotRenewedReason, []]);
+  });
+
   it("holds the reply to the first ephemeral znode if it is committed together with an earlier write", () => {
     const { harness, client, cxids, renewer, respond } = setUpLearner({ ownsZnode: false });
     cxids.length = 0;
