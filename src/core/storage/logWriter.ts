@@ -6,7 +6,7 @@ import { isPoisonEnabled, poison } from "../../../protocol/poison.ts";
 import { assert } from "../../util/assert.ts";
 import { toError } from "../../util/errorInspection.ts";
 import { formatLogName } from "./fileNames.ts";
-import { hasErrorCode, type FileHandle, type FileSystem } from "./fileSystem.ts";
+import { datasync, hasErrorCode, type FileHandle, type FileSystem } from "./fileSystem.ts";
 import {
   computePaddedSize,
   endOfRecordMarker,
@@ -162,6 +162,8 @@ async function openNewLog(fileSystem: FileSystem, path: string): Promise<FileHan
           "the next startup can read it",
       );
     await file.truncate(0);
+    // The first block may be written with `writeAndSync`, which does not sync the truncation.
+    await datasync(file);
     return file;
   } catch (error) {
     await file.close();

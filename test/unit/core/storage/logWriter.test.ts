@@ -69,6 +69,16 @@ describe("LogWriter", () => {
     expect(await readZxids(disk, "log.1")).to.deep.equal([1n, 2n, 3n, 4n, 5n]);
   });
 
+  it("reports a write to a reused empty log as synced only if all of the file is durable", async () => {
+    const { writer, syncedZxids, disk } = await createFixture();
+    disk.putFile(`${directory}/log.1`, new Uint8Array(logHeaderBytes));
+    appendTxn(writer, 1n, createBody(1n));
+    writer.flush();
+    await settle();
+    expect(syncedZxids).to.deep.equal([1n]);
+    expect(disk.getDurableFile(directory, "log.1")).to.deep.equal(disk.getFile(directory, "log.1"));
+  });
+
   it("does not write a transaction that was started with begin() but never completed", async () => {
     const { writer, disk } = await createFixture();
     appendTxn(writer, 1n, createBody(1n));
