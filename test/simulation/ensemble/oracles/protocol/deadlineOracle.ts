@@ -20,6 +20,8 @@ export class DeadlineOracle {
   readonly #member: Member;
   /** The timeout of each session that this learner's next PING must report. */
   readonly #unreportedTimeouts = new Map<bigint, number>();
+  /** The timeout of each session's latest resume through this observer master. It replaces earlier ones. */
+  readonly #resumedTimeouts = new Map<bigint, number>();
   /** How many PINGs have reported each session since its last activity. */
   readonly #reportCounts = new Map<bigint, number>();
 
@@ -36,6 +38,7 @@ export class DeadlineOracle {
   onServing(): void {
     const server = this.#server;
     this.#unreportedTimeouts.clear();
+    this.#resumedTimeouts.clear();
     this.#reportCounts.clear();
     if (server?.role.kind !== "leader") return;
     for (const [sessionId, timeoutMs] of server.timeouts) {
@@ -83,6 +86,10 @@ export class DeadlineOracle {
     deliver();
     if (server !== this.#server || handler.isClosed) return;
     if (server.role.kind !== "leader") {
+      if (type === PacketType.REVALIDATE) {
+        const reader = new JuteReader(data);
+        this.#resumedTimeouts.set(reader.readLong(), reader.readInt());
+      }
       if (type !== PacketType.PING) return;
       for (const { sessionId, timeout } of touches) this.#unreportedTimeouts.set(sessionId, timeout);
       if (touches.length > 0) this.#member.recordCase("touches through an observer master");
@@ -118,12 +125,18 @@ export class DeadlineOracle {
     if (server === null) return;
     const touches = data === null ? [] : TouchTable.decode(data);
     for (const id of new Set(touches.map(({ sessionId }) => sessionId))) {
+      const connection = server.sessions.get(id)?.connection;
+      // A client counts as active while its ConnectResponse is held.
+      if (connection?.isResuming === true && connection.isOutputHeld) this.#reportCounts.delete(id);
       const count = (this.#reportCounts.get(id) ?? 0) + 1;
       this.#reportCounts.set(id, count);
       if (count > maxReportsPerActivity) this.#member.report(`keeps reporting the idle session ${toHex(id)}`);
     }
     for (const [id, timeoutMs] of this.#unreportedTimeouts) {
-      const isReported = touches.some(({ sessionId, timeout }) => sessionId === id && timeout === timeoutMs);
+      const timeoutsMs = [timeoutMs, this.#resumedTimeouts.get(id)];
+      const isReported = touches.some(
+        ({ sessionId, timeout }) => sessionId === id && timeoutsMs.includes(timeout),
+      );
       if (!isReported && server.timeouts.has(id) && server.sessions.get(id)?.closing !== true)
         this.#member.report(`did not report the activity of session ${toHex(id)} with timeout ${timeoutMs}`);
     }
