@@ -460,7 +460,9 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     };
     const timeoutMs = this.#recoveryTimeoutMs + stabilityWindowMs;
     await this.#runUntil(isStable, timeoutMs);
-    if (!isStable() && this.#restartOutdatedLeader()) await this.#runUntil(isStable, timeoutMs);
+    // A restart can raise the epoch by only one, and the server can be several epochs ahead.
+    for (let count = 0; count < 3 && !isStable() && this.#restartOutdatedLeader(); count++)
+      await this.#runUntil(isStable, timeoutMs);
     // With a small learner queue, concurrent writes can overflow the queue during every snapshot transfer.
     // With a small sync queue, a slow disk can stay behind those writes. Idle the clients and wait again.
     const hasSlowSync =
