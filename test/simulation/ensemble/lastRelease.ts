@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createScratchDirectory, importBundled } from "./bundler.ts";
 import type { Release } from "./release.ts";
@@ -28,12 +28,21 @@ export async function loadLastRelease(): Promise<Release | string> {
     const archive = join(directory, "release.tar");
     runCommand("git", ["archive", "--output", archive, releaseCommit, "--", ...releasePaths]);
     runCommand("tar", ["-xf", archive, "-C", directory]);
+    correctSimulatedProcess(join(directory, "test/simulation/ensemble/simulatedProcess.ts"));
     const entry = join(directory, "test/simulation/ensemble/release.ts");
     const { currentRelease } = await importBundled<{ currentRelease: Release }>(entry);
     return { ...currentRelease, name: "the previous release" };
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+/** Lets the bytes of a snapshot restart a learner's timeout, as they do in that release's real server. */
+function correctSimulatedProcess(path: string): void {
+  const source = readFileSync(path, "utf8");
+  const marker = "this.#checkBufferedBytes(bytes.length);";
+  if (source.split(marker).length !== 2) throw new Error(`expected ${marker} exactly once in ${path}`);
+  writeFileSync(path, source.replace(marker, `${marker} this.#updateClock(); learner.resetLeaderTimeout();`));
 }
 
 function runCommand(command: string, args: readonly string[]): void {
