@@ -18,10 +18,15 @@ const maxReportsPerActivity = 4;
  */
 export class DeadlineOracle {
   readonly #member: Member;
-  /** The timeout of each session that this learner's next PING must report. */
-  readonly #unreportedTimeouts = new Map<bigint, number>();
-  /** The timeout of each session's latest resume through this observer master. It replaces earlier ones. */
-  readonly #resumedTimeouts = new Map<bigint, number>();
+  /**
+   * The sessions that this learner's next PING must report, with the timeout of the latest activity. The
+   * timeouts of the resumes that completed since then follow it, because they may have replaced it.
+   */
+  readonly #unreportedTimeouts = new Map<bigint, number[]>();
+  /** The timeouts of each session's resumes that this observer master has not answered yet, oldest first. */
+  readonly #pendingResumeTimeouts = new Map<bigint, number[]>();
+  /** When a PING first reported a session while the connection's ConnectResponse was held. */
+  readonly #heldSinceMs = new WeakMap<ClientConnection, number>();
   /** How many PINGs have reported each session since its last activity. */
   readonly #reportCounts = new Map<bigint, number>();
 
@@ -38,7 +43,7 @@ export class DeadlineOracle {
   onServing(): void {
     const server = this.#server;
     this.#unreportedTimeouts.clear();
-    this.#resumedTimeouts.clear();
+    this.#pendingResumeTimeouts.clear();
     this.#reportCounts.clear();
     if (server?.role.kind !== "leader") return;
     for (const [sessionId, timeoutMs] of server.timeouts) {
@@ -70,7 +75,7 @@ export class DeadlineOracle {
     if (session.local || server.role.kind === "leader") {
       this.#checkDeadline(sessionId, Math.min(sessionTimeoutMs, session.timeoutMs), "a request");
       this.#checkExtension(sessionId, previousDeadlineMs, sessionTimeoutMs);
-    } else if (server.role.kind === "learner") this.#unreportedTimeouts.set(sessionId, sessionTimeoutMs);
+    } else if (server.role.kind === "learner") this.#unreportedTimeouts.set(sessionId, [sessionTimeoutMs]);
   }
 
   /** Observes a packet from a learner, which `deliver` passes to the leader or observer master. */
@@ -88,10 +93,12 @@ export class DeadlineOracle {
     if (server.role.kind !== "leader") {
       if (type === PacketType.REVALIDATE) {
         const reader = new JuteReader(data);
-        this.#resumedTimeouts.set(reader.readLong(), reader.readInt());
+        const sessionId = reader.readLong();
+        const earlierTimeoutsMs = this.#pendingResumeTimeouts.get(sessionId) ?? [];
+        this.#pendingResumeTimeouts.set(sessionId, [...earlierTimeoutsMs, reader.readInt()]);
       }
       if (type !== PacketType.PING) return;
-      for (const { sessionId, timeout } of touches) this.#unreportedTimeouts.set(sessionId, timeout);
+      for (const { sessionId, timeout } of touches) this.#unreportedTimeouts.set(sessionId, [timeout]);
       if (touches.length > 0) this.#member.recordCase("touches through an observer master");
       return;
     }
@@ -119,28 +126,45 @@ export class DeadlineOracle {
     }
   }
 
+  /** Observes a packet that this leader or observer master sends to a learner. */
+  onSentToLearner(type: number, data: Uint8Array | null): void {
+    if (type !== PacketType.REVALIDATE || data === null) return;
+    const sessionId = new JuteReader(data).readLong();
+    const timeoutMs = this.#pendingResumeTimeouts.get(sessionId)?.shift();
+    if (timeoutMs !== undefined) this.#unreportedTimeouts.get(sessionId)?.push(timeoutMs);
+  }
+
   /** Checks a PING that this learner sends. */
   onPingSent(data: Uint8Array | null): void {
     const server = this.#server;
     if (server === null) return;
     const touches = data === null ? [] : TouchTable.decode(data);
     for (const id of new Set(touches.map(({ sessionId }) => sessionId))) {
-      const connection = server.sessions.get(id)?.connection;
-      // A client counts as active while its ConnectResponse is held.
-      if (connection?.isResuming === true && connection.isOutputHeld) this.#reportCounts.delete(id);
+      if (this.#isWaitingToResume(server, id)) this.#reportCounts.delete(id);
       const count = (this.#reportCounts.get(id) ?? 0) + 1;
       this.#reportCounts.set(id, count);
       if (count > maxReportsPerActivity) this.#member.report(`keeps reporting the idle session ${toHex(id)}`);
     }
-    for (const [id, timeoutMs] of this.#unreportedTimeouts) {
-      const timeoutsMs = [timeoutMs, this.#resumedTimeouts.get(id)];
+    for (const [id, unreportedMs] of this.#unreportedTimeouts) {
+      const timeoutsMs = [...unreportedMs, ...(this.#pendingResumeTimeouts.get(id) ?? [])];
       const isReported = touches.some(
         ({ sessionId, timeout }) => sessionId === id && timeoutsMs.includes(timeout),
       );
       if (!isReported && server.timeouts.has(id) && server.sessions.get(id)?.closing !== true)
-        this.#member.report(`did not report the activity of session ${toHex(id)} with timeout ${timeoutMs}`);
+        this.#member.report(
+          `did not report the activity of session ${toHex(id)} with timeout ${timeoutsMs[0]}`,
+        );
     }
     this.#unreportedTimeouts.clear();
+  }
+
+  /** A client counts as active while its ConnectResponse is held, which must end within its timeout. */
+  #isWaitingToResume({ sessions, clock }: ZooKeeperServer, sessionId: bigint): boolean {
+    const connection = sessions.get(sessionId)?.connection;
+    if (connection?.isResuming !== true || !connection.isOutputHeld) return false;
+    const heldSinceMs = this.#heldSinceMs.get(connection) ?? clock.monotonicMs;
+    this.#heldSinceMs.set(connection, heldSinceMs);
+    return clock.monotonicMs - heldSinceMs < connection.sessionTimeoutMs;
   }
 
   #checkHandshake(sessionId: bigint, timeoutMs: number): void {

@@ -204,6 +204,7 @@ export class ProtocolOracles {
     });
     tapPackets(masterSocket, (type, zxid, data) => {
       connection.onMasterPacket(type, zxid, data);
+      master.deadlines.onSentToLearner(type, data);
       master.sessions?.onSentToLearner(masterSocket, type, data);
     });
   }
