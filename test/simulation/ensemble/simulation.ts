@@ -477,7 +477,8 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   /**
    * A server that crashes twice while it proposes an epoch can end up above the next leader's epoch. As in
-   * ZooKeeper, it cannot join until an operator restarts that leader. Returns whether that was necessary.
+   * ZooKeeper, it cannot join that leader. Restarts the leader, and returns whether that was necessary. The
+   * manual advises against this in general, but it is safe if the server's data is from an older epoch.
    */
   #restartOutdatedLeader(): boolean {
     const leaderSid = this.sids.find((sid) => this.getProcess(sid)?.core?.role.kind === "leader");
