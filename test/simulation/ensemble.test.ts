@@ -12,15 +12,20 @@ const seedCount = Number(process.env["SEEDS"] ?? 1);
  */
 const defaultRunOptions = { seed: 3, servers: 3, settings: { variationRate: 0 } };
 
-/** Injects one kind of fault with consecutive seeds until a run reaches the case. No run may fail. */
-async function runUntilCase(faultKind: string, seconds: number, caseName: string): Promise<void> {
+/** Injects one kind of fault with consecutive seeds until a run reaches all the cases. No run may fail. */
+async function runUntilCases(
+  faultKind: string,
+  seconds: number,
+  caseNames: string[],
+  extraOptions: { workloads?: WorkloadName[] } = {},
+): Promise<void> {
   for (let seed = defaultRunOptions.seed; seed <= 15; seed++) {
-    const options = { ...defaultRunOptions, seed, seconds, faultKinds: [faultKind] };
+    const options = { ...defaultRunOptions, ...extraOptions, seed, seconds, faultKinds: [faultKind] };
     const { violations, caseCounts } = await new EnsembleSimulation(options).run();
     expect(violations, `seed ${seed}`).to.deep.equal([]);
-    if (caseCounts.has(caseName)) return;
+    if (caseNames.every((name) => caseCounts.has(name))) return;
   }
-  expect.fail(`no seed reached the case "${caseName}"`);
+  expect.fail(`no seed reached all of these cases: ${caseNames.join(", ")}`);
 }
 
 describe("EnsembleSimulation", function () {
@@ -39,15 +44,7 @@ describe("EnsembleSimulation", function () {
   }
 
   it("runs all workloads together without violations", async () => {
-    const allWorkloads = Object.keys(workloads) as WorkloadName[];
-    const { violations, caseCounts } = await new EnsembleSimulation({
-      ...defaultRunOptions,
-      seconds: 10,
-      faultKinds: ["killOne"],
-      workloads: allWorkloads,
-    }).run();
-    expect(violations).to.deep.equal([]);
-    expect([...caseCounts.keys()]).to.include.members([
+    const caseNames = [
       "conditional updates",
       "sequential znodes created",
       "child listings",
@@ -60,16 +57,17 @@ describe("EnsembleSimulation", function () {
       "random requests",
       "authenticated writes",
       "unauthenticated writes rejected",
-    ]);
+    ];
+    await runUntilCases("killOne", 10, caseNames, { workloads: Object.keys(workloads) as WorkloadName[] });
   });
 
   it("finds no stale replies from a deposed leader", async () => {
-    await runUntilCase("deposeLeader", 40, "requests to a deposed leader");
+    await runUntilCases("deposeLeader", 40, ["requests to a deposed leader"]);
   });
 
   it("finds no violations when one or several servers have corrupt data", async () => {
-    await runUntilCase("corruptOne", 12, "repairs");
-    await runUntilCase("corruptSeveral", 12, "corrupt servers waiting for a quorum");
+    await runUntilCases("corruptOne", 12, ["repairs"]);
+    await runUntilCases("corruptSeveral", 12, ["corrupt servers waiting for a quorum"]);
   });
 
   it("stays available if the leader pauses repeatedly", async () => {
