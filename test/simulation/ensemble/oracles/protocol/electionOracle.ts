@@ -43,7 +43,7 @@ export class ElectionOracle {
     if (isPreVote(notification) && member.isCurrentRelease) return;
     const { state, zxid, electionEpoch, peerEpoch, version } = notification;
     if (zxid < 0n || (zxid === 0n && peerEpoch <= 0n)) this.#unhealthySids.add(sid);
-    if (member.configs.some(({ votingMembers }) => votingMembers.has(sid))) {
+    if (this.#isCurrentOrNextVoter(sid)) {
       if (!this.#firstRoundBySid.has(sid))
         this.#firstRoundBySid.set(sid, state === PeerState.LOOKING ? electionEpoch : null);
       this.#hasSeenHistory ||= peerEpoch > 0n;
@@ -61,7 +61,7 @@ export class ElectionOracle {
     if (member.process.peer?.state !== PeerState.LOOKING) return;
     this.#isLooking = true;
     // A non-voter gets the result of the previous election. A negative zxid supports no candidate.
-    if (!member.isVoter(recipientSid) || vote.zxid < 0n) return;
+    if (!this.#isCurrentOrNextVoter(recipientSid) || vote.zxid < 0n) return;
     if (this.hasServed && member.isCurrentRelease && vote.version === VoteVersion.override)
       member.report("voted with the override after it had served clients");
     const previous = this.#ownVote;
@@ -102,6 +102,10 @@ export class ElectionOracle {
     const isCurrent = this.#ownVote !== null && electionEpoch >= this.#ownVote.electionEpoch;
     const isValid = this.#member.isVoter(sid) && this.#member.isVoter(leader);
     if (isLooking && isCurrent && isValid && state === PeerState.LOOKING) this.#countedVotes.push(vote);
+  }
+
+  #isCurrentOrNextVoter(sid: bigint): boolean {
+    return this.#member.configs.some(({ votingMembers }) => votingMembers.has(sid));
   }
 
   #findVoters(predicate: (vote: CastVote) => boolean): Set<bigint> {
