@@ -252,7 +252,9 @@ await check("an upgrade fails if the data disk is not mounted", async () => {
     printf '[Mount]\\nWhat=/srv/disk\\nWhere=/srv/zk\\nOptions=bind\\n' >${mountUnitFile}; systemctl daemon-reload`);
   await expectCommandFails("dpkg --configure zabra", /is on \/srv\/zk, which is not mounted/);
   await expectOutput(`systemctl start srv-zk.mount; dpkg --configure zabra; ${zkCli} get /clean`, /^kept$/m);
-  await machine.exec(`systemctl stop zookeeper srv-zk.mount; rm ${mountUnitFile} /var/lib/zookeeper; rmdir /srv/zk
+  // A single command would stop both units in parallel, while the server still has files open on the mount.
+  await machine.exec(`systemctl stop zookeeper; systemctl stop srv-zk.mount
+    rm ${mountUnitFile} /var/lib/zookeeper; rmdir /srv/zk
     mv /srv/disk /var/lib/zookeeper; systemctl daemon-reload; systemctl start zookeeper`);
 });
 
