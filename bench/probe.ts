@@ -12,7 +12,12 @@ const request = operation === "set" ? buildSetRequest(path, data) : buildGetRequ
 let latenciesMs: number[] = [];
 let maxCpuMs = Number.NaN;
 let hasReportedReady = false;
-process.on("message", () => {
+let isReportRequested = false;
+process.on("message", () => (isReportRequested = true));
+process.on("disconnect", () => process.exit());
+
+function report(): void {
+  isReportRequested = false;
   const samples = latenciesMs;
   latenciesMs = [];
   const result: ProbeResult = {
@@ -24,8 +29,7 @@ process.on("message", () => {
   };
   maxCpuMs = Number.NaN;
   process.send?.(result);
-});
-process.on("disconnect", () => process.exit());
+}
 
 /**
  * Returns the CPU time of the server's main thread in ms, or NaN if no server PID was given or schedstat is
@@ -49,5 +53,7 @@ for (;;) {
   if (!(elapsedCpuMs <= maxCpuMs)) maxCpuMs = elapsedCpuMs;
   if (!hasReportedReady) process.send?.("measuring");
   hasReportedReady = true;
+  // Report only after a reply. The request that is in flight when an operation ends is often the slowest.
+  if (isReportRequested) report();
   await new Promise((resolve) => setTimeout(resolve, 1));
 }

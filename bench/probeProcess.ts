@@ -14,9 +14,11 @@ export interface ProbeResult {
 /** A child process that measures latency by sending requests sequentially, 1 ms apart. */
 export class Probe {
   readonly #child: ChildProcess;
+  readonly #exited: Promise<null>;
 
   private constructor(child: ChildProcess) {
     this.#child = child;
+    this.#exited = new Promise((resolve) => child.once("exit", () => resolve(null)));
   }
 
   /**
@@ -27,20 +29,27 @@ export class Probe {
     const args = [String(port), path, operation, String(serverPid)];
     const child = fork(fileURLToPath(new URL("probe.ts", import.meta.url)), args);
     const probe = new Probe(child);
-    await once(child, "message");
+    await probe.#receive();
     // Discard the results so far, which include process startup.
     await probe.collect();
     return probe;
   }
 
+  /** Resolves after the probe's next reply, so that the result includes a request that is in flight. */
   async collect(): Promise<ProbeResult> {
-    const response = once(this.#child, "message");
-    this.#child.send("take");
-    const [result] = (await response) as [ProbeResult];
-    return result;
+    const response = this.#receive();
+    // Sending fails if the probe has exited, which `#receive` reports.
+    this.#child.send("take", () => undefined);
+    return (await response) as ProbeResult;
+  }
+
+  async #receive(): Promise<unknown> {
+    const args = await Promise.race([once(this.#child, "message"), this.#exited]);
+    if (args === null) throw new Error("the latency probe has exited; see its error output");
+    return args[0];
   }
 
   stop(): void {
-    this.#child.disconnect();
+    if (this.#child.connected) this.#child.disconnect();
   }
 }
