@@ -51,6 +51,8 @@ public class TestingZooKeeperServer implements Closeable {
       // Curator does not let custom properties or system properties change these two settings.
       config.put("admin.enableServer", "false");
       config.put("4lw.commands.whitelist", "*");
+      // As in Curator, an election disconnects all clients. Tests of connection state listeners wait for that.
+      config.putIfAbsent("zabra.keepConnections", System.getProperty("zookeeper.zabra.keepConnections", "false"));
       addStaticSettings(config);
       server = ManagedServer.start(config);
     } catch (IOException error) {

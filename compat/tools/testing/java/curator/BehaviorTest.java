@@ -261,6 +261,15 @@ class BehaviorTest extends Clients {
   }
 
   @Test
+  void disconnectsTheClientsOfFollowersInAnElection() throws Throwable {
+    TestingCluster cluster = closeLater(new TestingCluster(3));
+    cluster.start();
+    Map<Integer, InstanceSpec> specs =
+        cluster.getInstances().stream().collect(Collectors.toMap(InstanceSpec::getPort, spec -> spec));
+    assertEquals(2, countDisconnectsInAnElection(specs.keySet(), port -> cluster.killServer(specs.get(port))));
+  }
+
+  @Test
   void servesWithAMajorityAndRejectsReconfigurationByDefault() throws Exception {
     TestingCluster cluster = closeLater(new TestingCluster(3));
     cluster.getServers().get(0).start();

@@ -8,12 +8,17 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import javax.security.auth.login.Configuration;
 import org.apache.zookeeper.CreateMode;
+import org.apache.zookeeper.Watcher.Event.KeeperState;
 import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.function.ThrowingConsumer;
 
 /** The base class of the tests. After each test, it closes their resources and restores system properties. */
 abstract class Clients {
@@ -58,6 +63,36 @@ abstract class Clients {
 
   static void create(ZooKeeper client, String path) throws Exception {
     client.create(path, new byte[0], Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);
+  }
+
+  /**
+   * Connects a client to each follower of the members on these ports, runs `stopLeader` with the leader's port, and
+   * returns how many of the clients were disconnected before they could write again.
+   */
+  int countDisconnectsInAnElection(Set<Integer> ports, ThrowingConsumer<Integer> stopLeader) throws Throwable {
+    int leaderPort = -1;
+    List<ZooKeeper> clients = new ArrayList<>();
+    Set<ZooKeeper> disconnectedClients = ConcurrentHashMap.newKeySet();
+    for (int port : ports) {
+      waitUntilServing(port);
+      if (send(port, "srvr").contains("Mode: leader")) leaderPort = port;
+      else clients.add(connect("127.0.0.1:" + port));
+    }
+    for (ZooKeeper client : clients) {
+      client.register(event -> {
+        if (event.getState() == KeeperState.Disconnected) disconnectedClients.add(client);
+      });
+    }
+    stopLeader.accept(leaderPort);
+    for (ZooKeeper client : clients) {
+      // A client delivers events and callbacks in order, so a disconnect is recorded before a later write succeeds.
+      waitUntil(() -> {
+        CompletableFuture<Integer> code = new CompletableFuture<>();
+        client.setData("/", null, -1, (result, path, context, stat) -> code.complete(result), null);
+        return code.get() == 0;
+      });
+    }
+    return disconnectedClients.size();
   }
 
   /** Sends a four-letter command. */

@@ -96,6 +96,19 @@ class ProcessTest extends Clients {
   }
 
   /** Curator throws this exception with ZooKeeper 3.6. With ZooKeeper 3.9, it exits the JVM. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void keepsConnectionsThroughAnElectionOnRequest(boolean isSystemProperty) throws Throwable {
+    if (isSystemProperty) setProperty("zookeeper.zabra.keepConnections", "true");
+    Map<String, Object> properties = isSystemProperty ? Map.of() : Map.of("zabra.keepConnections", "true");
+    Map<Integer, InstanceSpec> specs = IntStream.rangeClosed(1, 3)
+        .mapToObj(id -> new InstanceSpec(null, -1, -1, -1, true, id, -1, -1, properties))
+        .collect(Collectors.toMap(InstanceSpec::getPort, spec -> spec));
+    TestingCluster cluster = closeLater(new TestingCluster(specs.values()));
+    cluster.start();
+    assertEquals(0, countDisconnectsInAnElection(specs.keySet(), port -> cluster.killServer(specs.get(port))));
+  }
+
   @Test
   void reportsAPortInUse() throws Exception {
     ServerSocket socket = closeLater(new ServerSocket(0));
