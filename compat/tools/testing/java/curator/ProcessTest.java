@@ -95,7 +95,6 @@ class ProcessTest extends Clients {
     assertFalse(hasSuperuser(special));
   }
 
-  /** Curator throws this exception with ZooKeeper 3.6. With ZooKeeper 3.9, it exits the JVM. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void keepsConnectionsThroughAnElectionOnRequest(boolean isSystemProperty) throws Throwable {
@@ -109,6 +108,7 @@ class ProcessTest extends Clients {
     assertEquals(0, countDisconnectsInAnElection(specs.keySet(), port -> cluster.killServer(specs.get(port))));
   }
 
+  /** Curator throws this exception with ZooKeeper 3.6. With ZooKeeper 3.9, it exits the JVM. */
   @Test
   void reportsAPortInUse() throws Exception {
     ServerSocket socket = closeLater(new ServerSocket(0));
