@@ -3,42 +3,162 @@
  * constants. It performs no I/O and does not need a server.
  */
 export { adler32, crc32 } from "./checksums.ts";
-export { isLittleEndian, longCell, longHalves, lowerHalf, pathDataVersion, upperHalf } from "./deprecated.ts";
 export { ErrorCode, errorCodeName } from "./errorCodes.ts";
-export * from "./flags.ts";
+export {
+  AddWatchMode,
+  CreateMode,
+  EventType,
+  keeperStateSyncConnected,
+  Perms,
+  WatcherType,
+  Xid,
+} from "./flags.ts";
 export { FrameSplitter, type FrameListener } from "./frameSplitter.ts";
 export { JuteError, type JuteErrorCode } from "./jute/juteError.ts";
 export { JuteReader, juteLengthMaxDefault } from "./jute/reader.ts";
-export * from "./jute/schema.ts";
+export {
+  boolean,
+  buffer,
+  type Codec,
+  codec,
+  type Infer,
+  int,
+  type JuteType,
+  long,
+  record,
+  type RecordShape,
+  type RecordType,
+  ustring,
+  vector,
+  type VectorType,
+} from "./jute/schema.ts";
 export { JuteWriter } from "./jute/writer.ts";
-export * from "./zxidAndHex.ts";
+export { formatHex, getCounter, getEpoch, makeZxid, parseHex, toHexString } from "./zxidAndHex.ts";
 export { isOpCode, OpCode, opCodeName } from "./opcodes.ts";
-export * from "./records/bodiesByOpcode.ts";
-export * from "./records/client.ts";
-export * from "./records/election.ts";
+export { getReplyCodec, getRequestCodec, replyBodies, requestBodies } from "./records/bodiesByOpcode.ts";
+export {
+  ACL,
+  AclList,
+  AddWatchRequest,
+  AuthPacket,
+  CheckVersionRequest,
+  CheckWatchesRequest,
+  ClientInfo,
+  ConnectRequest,
+  ConnectResponse,
+  Create2Response,
+  CreateRequest,
+  CreateResponse,
+  CreateSessionRequest,
+  CreateTTLRequest,
+  DeleteContainerRequest,
+  DeleteRequest,
+  Empty,
+  ErrorResponse,
+  ExistsRequest,
+  ExistsResponse,
+  GetACLRequest,
+  GetACLResponse,
+  GetAllChildrenNumberRequest,
+  GetAllChildrenNumberResponse,
+  GetChildren2Response,
+  GetChildrenRequest,
+  GetChildrenResponse,
+  GetDataRequest,
+  GetDataResponse,
+  GetEphemeralsRequest,
+  GetEphemeralsResponse,
+  Id,
+  MultiHeader,
+  ReconfigRequest,
+  RemoveWatchesRequest,
+  ReplyHeader,
+  RequestHeader,
+  SASLToken,
+  SetACLRequest,
+  SetACLResponse,
+  SetDataRequest,
+  SetDataResponse,
+  SetWatches,
+  SetWatches2,
+  Stat,
+  SyncRequest,
+  SyncResponse,
+  WatcherEvent,
+  WhoAmIResponse,
+} from "./records/client.ts";
+export {
+  anonymousObserverSid,
+  ElectionProtocol,
+  initialAddressBytesMax,
+  InitialMessage,
+  Notification,
+  notificationBytesMax,
+  notificationVersion,
+  noVote,
+  PeerState,
+} from "./records/election.ts";
 export { leaseSupport } from "./records/extensions.ts";
-export * from "./records/multiRecords.ts";
-export * from "./records/quorum.ts";
-export * from "./records/snapshot.ts";
-export * from "./records/txn.ts";
-export * from "./records/txnCodec.ts";
-
-// Names from earlier releases.
-export type {
-  /** @deprecated Use `FrameListener`. */
-  FrameListener as FrameSink,
-} from "./frameSplitter.ts";
 export {
-  /** @deprecated Use `makeZxid`. */
-  makeZxid as zxidOf,
-  /** @deprecated Use `getEpoch`. */
-  getEpoch as epochOf,
-  /** @deprecated Use `getCounter`. */
-  getCounter as counterOf,
-} from "./zxidAndHex.ts";
+  MultiRequest,
+  type MultiRequestOp,
+  MultiResponse,
+  type MultiResult,
+  readMultiRequestOp,
+} from "./records/multiRecords.ts";
 export {
-  /** @deprecated Use `getRequestCodec`. */
-  getRequestCodec as requestBodyOf,
-  /** @deprecated Use `getReplyCodec`. */
-  getReplyCodec as replyBodyOf,
-} from "./records/bodiesByOpcode.ts";
+  AckEpoch,
+  ActivateInfo,
+  InformAndActivate,
+  LeaderInfo,
+  LearnerInfo,
+  learnerProtocolVersion,
+  LearnerRequest,
+  nextIsQuorumAuth,
+  PacketType,
+  packetTypeName,
+  quorumAuthMagic,
+  QuorumAuthPacket,
+  QuorumAuthStatus,
+  QuorumPacket,
+  RevalidateRequest,
+  RevalidateResponse,
+  Touch,
+  TouchTable,
+} from "./records/quorum.ts";
+export {
+  AclEntry,
+  DataNode,
+  FileHeader,
+  FileMagic,
+  fileVersion,
+  nodesEndPath,
+  Seal,
+  SnapshotBody,
+  SnapshotDigest,
+  SnapshotDigestV1,
+  SnapshotNode,
+  SnapshotSession,
+  SnapshotZxid,
+  snapSignature,
+  StatPersisted,
+} from "./records/snapshot.ts";
+export {
+  CheckVersionTxn,
+  CloseSessionTxn,
+  CreateContainerTxn,
+  CreateSessionTxn,
+  CreateTTLTxn,
+  CreateTxn,
+  CreateTxnV0,
+  DeleteTxn,
+  ErrorTxn,
+  MultiTxn,
+  SetACLTxn,
+  SetDataTxn,
+  Txn,
+  TxnDigest,
+  txnDigestVersion,
+  TxnHeader,
+} from "./records/txn.ts";
+export { decodeTxn, encodeTxn, LoggedTxn, readTxnOp, type TxnOp, writeTxnOp } from "./records/txnCodec.ts";

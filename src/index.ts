@@ -39,25 +39,3 @@ export type {
   TreeEntry,
   TreeSpec,
 } from "./testing/startTestServer.ts";
-
-// Deprecated aliases for renamed types.
-export type {
-  /** @deprecated Use `CustomLogger`. */
-  CustomLogger as OwnLog,
-} from "./server/log/embeddedLogger.ts";
-export type {
-  /** @deprecated Use `TlsOptions`. */
-  TlsOptions as TlsForm,
-} from "./client/node/tls.ts";
-export type {
-  /** @deprecated Use `TreeSpec`. */
-  TreeSpec as TreeForm,
-} from "./testing/znodes/treeFormat.ts";
-export type {
-  /** @deprecated Use `FaultSpec`. */
-  FaultSpec as FaultOrder,
-} from "./testing/testOperations.ts";
-export type {
-  /** @deprecated Use `PartitionOptions`. */
-  PartitionOptions as CutOptions,
-} from "./testing/testServer.ts";

@@ -53,12 +53,11 @@ a TypeScript type of the same name. The [protocol specification](../../../spec/R
   },
 ];
 
-/** An export that is described under another name or on another page. */
+/** An export that is described on another page. */
 interface Reexport {
   readonly page: string;
   readonly name: string;
   readonly targetPage: string;
-  readonly targetName: string;
 }
 
 /** Generates one page per entry point of the package from the docstrings, using TypeDoc. */
@@ -147,18 +146,12 @@ function formatPage(
       const links = [...listAnchors(group).keys()].toSorted().map((name) => formatLink(entry.page, name));
       return `- **${group.slice(0, group.indexOf("\n"))}:** ${links.join(", ")}`;
     });
-  const reexports = allReexports.filter(({ page }) => page === entry.page);
-  const sameNames = reexports
-    .filter(({ name, targetName }) => name === targetName)
+  const reexports = allReexports
+    .filter(({ page }) => page === entry.page)
     .map(({ targetPage, name }) => formatLink(targetPage, name));
-  const aliases = reexports
-    .filter(({ name, targetName }) => name !== targetName)
-    .map(({ name, targetPage, targetName }) => [`\`${name}\``, formatLink(targetPage, targetName)]);
   const blocks = [notice, `# \`${getSpecifier(entry)}\``, `${entry.summary}.`, entry.introduction];
   blocks.push(contents.join("\n"), body);
-  if (sameNames.length > 0) blocks.push("## Re-exports", sameNames.toSorted().join(", "));
-  if (aliases.length > 0)
-    blocks.push("## Deprecated aliases", formatTable(["Alias", "Use instead"], aliases));
+  if (reexports.length > 0) blocks.push("## Re-exports", reexports.toSorted().join(", "));
   return `${blocks.join("\n\n")}\n`;
 }
 

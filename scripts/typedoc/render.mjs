@@ -66,7 +66,7 @@ const app = await Application.bootstrapWithPlugins(
   [new TSConfigReader()],
 );
 
-/** The exports that each page does not describe itself: re-exports and aliases. */
+/** The exports that each page does not describe itself. */
 const reexports = [];
 
 function nameModules(project) {
@@ -84,7 +84,6 @@ function extractReexports(project) {
       page: reference.parent.name,
       name: reference.name,
       targetPage: target.parent.name,
-      targetName: target.name,
     });
     project.removeReflection(reference);
   }
@@ -96,7 +95,7 @@ function extractLazyWrappers(project) {
   for (const wrapper of main.getChildrenByKind(ReflectionKind.Variable)) {
     const { name } = wrapper;
     if (client.getChildByName([name]) === undefined) continue;
-    reexports.push({ page: main.name, name, targetPage: client.name, targetName: name });
+    reexports.push({ page: main.name, name, targetPage: client.name });
     project.removeReflection(wrapper);
   }
 }

@@ -53,17 +53,3 @@ export {
   UnknownSessionError,
   ZooKeeperError,
 } from "./errors.ts";
-
-// Deprecated aliases, kept for backward compatibility.
-export type {
-  /** @deprecated Use `AclSpec`. */
-  AclSpec as AclForm,
-} from "./operationCodec.ts";
-export type {
-  /** @deprecated Use `ReconfigureOptions`. */
-  ReconfigureOptions as ReconfigureForm,
-} from "./ensembleConfig.ts";
-export type {
-  /** @deprecated Use `ZnodeData`. */
-  ZnodeData as Found,
-} from "./recipes/follow.ts";

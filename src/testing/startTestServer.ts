@@ -160,17 +160,3 @@ export type {
   TreeEntry,
   TreeSpec,
 };
-
-// Deprecated aliases, kept for backward compatibility.
-export type {
-  /** @deprecated Use `TreeSpec`. */
-  TreeSpec as TreeForm,
-} from "./znodes/treeFormat.ts";
-export type {
-  /** @deprecated Use `FaultSpec`. */
-  FaultSpec as FaultOrder,
-} from "./testOperations.ts";
-export type {
-  /** @deprecated Use `PartitionOptions`. */
-  PartitionOptions as CutOptions,
-} from "./testServer.ts";

@@ -38,13 +38,3 @@ export async function connect(connectString: string, options: ConnectOptions = {
 export type { KerberosOptions, TlsOptions };
 export * from "../commonExports.ts";
 export * from "../recipes/index.ts";
-
-// Deprecated aliases, kept for backward compatibility.
-export type {
-  /** @deprecated Use `TlsOptions`. */
-  TlsOptions as TlsForm,
-} from "./tls.ts";
-export type {
-  /** @deprecated Use `KerberosOptions`. */
-  KerberosOptions as KerberosForm,
-} from "../platform.ts";

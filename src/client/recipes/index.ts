@@ -12,11 +12,3 @@ export { semaphore, type SemaphoreOptions } from "./semaphore.ts";
 export { writeOnce, type WriteOnceOptions } from "./writeOnce.ts";
 export { cacheChildren, cacheTree } from "./treeCache.ts";
 export type { CacheChange, CacheOptions, ZnodeCache } from "./treeCache.ts";
-
-// Deprecated aliases, kept for backward compatibility.
-export type {
-  /** @deprecated Use `KeepSessionOptions`. */
-  KeepSessionOptions as KeepOptions,
-  /** @deprecated Use `ManagedSession`. */
-  ManagedSession as KeptSession,
-} from "./keepSession.ts";

@@ -43,8 +43,7 @@ export class RequestRejectedError extends Error {
 
   constructor(type: number, path: string, code: number) {
     super(`${opCodeName(type)} ${path}: ${errorCodeName(code)}`);
-    // `name` differs from the class name for backward compatibility: users' tests may depend on it.
-    this.name = "RefusedRequest";
+    this.name = "RequestRejectedError";
     this.code = code;
   }
 }
