@@ -18,7 +18,6 @@ import { formatBuildVersion, readRevision } from "./buildVersion.mjs";
 import { buildBrowserClient, buildConsole } from "./bundleConsole.mjs";
 import { bundleModules, bundleToFile } from "./bundleModules.mjs";
 import { copyTypes } from "./copyTypes.mjs";
-import { copyToLegacyPaths, linkLegacyChecks } from "./legacyPaths.mjs";
 import { collectLicenses } from "./licenses.mjs";
 import { buildInstalledSbom, listBundledComponents, writeSbom } from "./sbom.mjs";
 import { buildSingleScript } from "./singleScript.mjs";
@@ -192,8 +191,6 @@ writeSbom(
 );
 await compilation;
 copyPackageTypes();
-copyToLegacyPaths(root);
-linkLegacyChecks(root);
 // Move bin last, because buildIfNeeded.mjs takes it as the sign of a complete build.
 for (const name of ["bin", "package"]) rmSync(join(distDir, name), { recursive: true, force: true });
 for (const name of ["package", "bin"]) renameSync(join(stagingDir, name), join(distDir, name));

@@ -104,8 +104,7 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
 function listPages(): string[] {
   const docsPages = readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" })
     .map((name) => `docs/${name.replaceAll("\\", "/")}`)
-    // The build copies other directories to docs/deploy and docs/testing/bugs.
-    .filter((file) => file.endsWith(".md") && !/^docs\/(?:deploy|testing\/bugs)\//.test(file));
+    .filter((file) => file.endsWith(".md"));
   return ["README.md", "deploy/chart/README.md", ...docsPages];
 }
 

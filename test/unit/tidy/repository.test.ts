@@ -15,7 +15,6 @@ const maxColumns = 110;
  * repository root.
  */
 function listFiles(dirs: readonly string[], suffix: string): string[] {
-  // A recursive readdirSync would follow the links at the legacy paths in compat/.
   return dirs.flatMap((dir) =>
     readdirSync(join(repoRoot, dir), { withFileTypes: true }).flatMap((entry) => {
       const path = `${dir}/${entry.name}`;
