@@ -1,13 +1,13 @@
 // Everything that Zabra adds to ZooKeeper's election and quorum protocols. Released servers depend on these
 // bytes, so they can be extended but never changed. spec/extensions.md describes how each extension is
-// negotiated, and what ZooKeeper and earlier releases do with it.
+// negotiated, and what ZooKeeper does with it.
 import { JuteReader } from "../jute/reader.ts";
 import { JuteWriter } from "../jute/writer.ts";
 import { notificationVersion } from "./election.ts";
 
 // ---- notifications ------------------------------------------------------------------------------
 
-/** Values of `Notification.version`, which ZooKeeper and Zabra 0.1.0 read as an ordinary vote. */
+/** Values of `Notification.version`, which ZooKeeper reads as an ordinary vote. */
 export const VoteVersion = {
   /** The sender does not hear its leader. */
   preVoteRequest: 0x1_0000 | notificationVersion,
@@ -50,11 +50,9 @@ export interface PingData {
 }
 
 export function encodePingData({ leaderTimeoutMs }: PingData): Uint8Array {
-  const writer = new JuteWriter(leaseSupport.length + 8);
+  const writer = new JuteWriter(leaseSupport.length + 4);
   writer.writeBytes(leaseSupport);
   writer.writeInt(leaderTimeoutMs);
-  // Zabra 0.2.0 expects a list of sessions to disconnect.
-  writer.writeInt(0);
   return writer.view();
 }
 
@@ -65,15 +63,14 @@ export function decodePingData(data: Uint8Array | null): PingData | null {
   if (data === null) return null;
   pingReader.resetWithin(data);
   if (!pingReader.skip(leaseSupport)) return null;
-  // The first release with leases sends nothing more.
-  return { leaderTimeoutMs: pingReader.remaining === 0 ? 0 : pingReader.readInt() };
+  return { leaderTimeoutMs: pingReader.readInt() };
 }
 
 // ---- REVALIDATE ---------------------------------------------------------------------------------
 
 /**
  * The zxid of a REVALIDATE request with `canHoldRequests`. The zxid of the response is the commit barrier.
- * ZooKeeper and earlier Zabra releases send -1 in both packets.
+ * ZooKeeper sends -1 in both packets.
  */
 export const canHoldRequestsZxid = 0n;
 
@@ -82,8 +79,8 @@ export const canHoldRequestsZxid = 0n;
 // These let a new leader prove that a learner knows of every session that resumed under the previous leader.
 // See docs/design/failover.md#session-moves.
 
-/** The size of a report from Zabra 0.2.0, which lacks `wasLeader`. */
-const minAckEpochBytes = 17;
+/** The size of ACKEPOCH data with a report. */
+const ackEpochBytes = 18;
 
 /** How many moves a member has seen in the epoch in which it last served clients. */
 export interface MoveCount {
@@ -108,9 +105,9 @@ export interface MoveSummary {
   readonly movedSessionIds: readonly bigint[] | null;
 }
 
-/** Encodes ACKEPOCH data. ZooKeeper and Zabra 0.1.0 read only `currentEpoch`. */
+/** Encodes ACKEPOCH data. ZooKeeper reads only `currentEpoch`. */
 export function encodeAckEpoch(currentEpoch: number, report: MoveReport): Uint8Array {
-  const writer = new JuteWriter(minAckEpochBytes + 1);
+  const writer = new JuteWriter(ackEpochBytes);
   writer.writeInt(currentEpoch);
   writer.writeInt(report.epoch);
   writer.writeLong(BigInt(report.count));
@@ -121,12 +118,12 @@ export function encodeAckEpoch(currentEpoch: number, report: MoveReport): Uint8A
 
 /** Returns null if the ACKEPOCH data has no report. */
 export function decodeMoveReport(data: Uint8Array): MoveReport | null {
-  if (data.length < minAckEpochBytes) return null;
+  if (data.length < ackEpochBytes) return null;
   const reader = new JuteReader(data, 4);
   const epoch = reader.readInt();
   const count = Number(reader.readLong());
   const hasSuspendedClients = reader.readBoolean();
-  return { epoch, count, hasSuspendedClients, wasLeader: reader.remaining > 0 && reader.readBoolean() };
+  return { epoch, count, hasSuspendedClients, wasLeader: reader.readBoolean() };
 }
 
 export function encodeMoveSummary({ count, movedSessionIds }: MoveSummary): Uint8Array {

@@ -19,7 +19,6 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { ResponseTimeoutError, sendFourLetterCommand } from "../fourLetterClient.ts";
 import type { Command } from "../parsedCommand.ts";
-import { inferPossibleDataLoss } from "./olderServers.ts";
 import {
   connectAsClient,
   formatListenAddress,
@@ -288,7 +287,7 @@ export function getLeaderlessState({
   if (reason === undefined) return undefined;
   return {
     detail: reason.replace(noLeaderPrefix, ""),
-    possibleDataLoss: possibleDataLoss ?? inferPossibleDataLoss(reason),
+    possibleDataLoss,
     isCorrupt: codes.includes("damaged"),
   };
 }
@@ -320,7 +319,7 @@ interface HealthResponse {
   readonly role: string;
   /** The version of Zabra, which only `hlth` reports. */
   readonly version: string | null;
-  readonly possibleDataLoss: boolean | null;
+  readonly possibleDataLoss: boolean;
   readonly lastLeaseDisconnect: LeaseDisconnect | undefined;
   readonly serverId: number;
   readonly clientPort: number;
@@ -341,7 +340,6 @@ export function parseHealthResponse(body: string): HealthResponse | null {
   const reasons = fields.get("reasons");
   const codes = fields.get("codes");
   const warnings = fields.get("warnings");
-  const possibleDataLoss = fields.get("possibleDataLoss");
   const [serverId, clientPort, secureClientPort] = ["serverId", "clientPort", "secureClientPort"].map(
     (name) => Number(fields.get(name) ?? NaN),
   );
@@ -366,7 +364,7 @@ export function parseHealthResponse(body: string): HealthResponse | null {
     ],
     role: String(fields.get("role")),
     version: fields.has("version") ? String(fields.get("version")) : null,
-    possibleDataLoss: typeof possibleDataLoss === "boolean" ? possibleDataLoss : null,
+    possibleDataLoss: fields.get("possibleDataLoss") === true,
     lastLeaseDisconnect: parseLeaseDisconnect(fields.get("lastLeaseDisconnect")),
     serverId,
     clientPort,

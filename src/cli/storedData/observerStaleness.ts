@@ -49,8 +49,8 @@ export async function findStaleReason(directory: string, signal: AbortSignal): P
   const initialMtimeMs = readHeartbeatMtimeMs();
   const lockOwner = await findDirectoryOwner(directory);
   if (initialMtimeMs === undefined && lockOwner === null) return "is not running";
-  // There is no heartbeat to wait for if the lock is held by an observer from an earlier release, or by a
-  // member that reuses the observer's directory and ID.
+  // There is no heartbeat to wait for if the lock is held by a member that reuses the observer's directory
+  // and ID.
   const observerPid = /"pid":(\d+)/.exec(readFileIfExists(join(directory, observerStateFileName)) ?? "")?.[1];
   if (lockOwner !== null && String(lockOwner.pid) !== observerPid) return null;
   for (const deadlineMs = monotonicMs() + heartbeatTimeoutMs; monotonicMs() < deadlineMs;) {

@@ -214,7 +214,7 @@ export interface SessionsQuery {
   readonly filter: string;
   /** Whether to include only sessions connected to this server. */
   readonly isHere?: boolean;
-  /** Whether to list the ended sessions instead, the most recent first. Earlier releases ignore this. */
+  /** Whether to list the ended sessions instead, the most recent first. */
   readonly isEnded?: boolean;
 }
 

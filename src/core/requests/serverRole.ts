@@ -86,7 +86,7 @@ export interface ReadOnlyRole {
 export interface ValidationRequest {
   readonly sessionId: bigint;
   readonly timeoutMs: number;
-  /** Whether the client's server has `CommitBarriers`. ZooKeeper and earlier Zabra releases do not. */
+  /** Whether the client's server has `CommitBarriers`. ZooKeeper does not. */
   readonly canHoldRequests: boolean;
 }
 

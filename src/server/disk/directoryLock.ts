@@ -43,7 +43,7 @@ function getProcessIdentity(): LockOwner {
   return { pid: process.pid, host: hostname() };
 }
 
-/** Parses a lock owner's response. Returns null for older Zabra releases, which send no identity. */
+/** Parses a lock owner's response. Returns null if the owner has not identified itself. */
 function parseOwner(response: string | null): LockOwner | null {
   if (response === null || !response.startsWith("{")) return null;
   const { pid, host, storedZxid, currentLog, logDir }: Partial<LockOwner> = JSON.parse(
@@ -66,8 +66,8 @@ export function formatOwner(owner: LockOwner | null): string {
  * Searches /proc for the process that has locked a directory. Returns null if that process is not visible,
  * for example from inside a container.
  * @param fileId Device and inode of the directory.
- * @param isOwnerFile Returns whether a process with this file open counts as the owner. Needed for older
- * Zabra releases, whose lock is not visible in /proc.
+ * @param isOwnerFile Returns whether a process with this file open counts as the owner. Needed for
+ * ZooKeeper, which takes no lock.
  */
 function findLockHolder(
   fileId: { dev: bigint; ino: bigint },
@@ -327,7 +327,7 @@ function queryOnce(path: string): Promise<string | null> {
  *   some programs cannot copy socket files.
  * - On Linux, an abstract socket named after the directory's device and inode, in case the socket file is
  *   deleted or cannot be created.
- * - A socket named after the directory's path, which older Zabra releases check.
+ * - A socket named after the directory's path, in case the directory is deleted and recreated.
  */
 export class DirectoryLock {
   readonly #dirs: OpenDirectory[] = [];
@@ -365,7 +365,7 @@ export class DirectoryLock {
   }
 
   async #lockDirectory(dir: OpenDirectory, id: string, warn: (message: string) => void): Promise<void> {
-    if (process.platform === "win32") return this.#lockPipes(dir);
+    if (process.platform === "win32") return this.#lockPipe(dir);
     const isLocked = await this.#tryFlock(dir);
     // A server without flock(1) holds only a socket file lock, so check for that lock too.
     if (isLocked === false || (isLocked && (await SocketFileLock.queryOwner(dir)) !== null))
@@ -381,19 +381,12 @@ export class DirectoryLock {
     await this.#lockNamedSocket(dir, `\0zabra-${hashPath(dir.path)}`, { id, mounts: getMountNamespace() });
   }
 
-  /**
-   * Locks the directory with named pipes. Windows paths are case-insensitive, so one pipe is named after the
-   * lowercased path. A second pipe uses the path as written, because older Zabra releases check that name.
-   */
-  async #lockPipes(dir: OpenDirectory): Promise<void> {
-    const paths = new Set([dir.path, realpathSync.native(dir.path).toLowerCase()]);
-    for (const path of paths) {
-      const name = `\\\\.\\pipe\\zabra-${hashPath(path)}`;
-      // Query the pipe first, because Wine, unlike Windows, allows a second listener on a pipe.
-      const response = await queryLocalSocket(name);
-      if (response !== null) throw createInUseError(dir, parseOwner(response));
-      await this.#lockNamedSocket(dir, name);
-    }
+  async #lockPipe(dir: OpenDirectory): Promise<void> {
+    const name = getPipeName(dir);
+    // Query the pipe first, because Wine, unlike Windows, allows a second listener on a pipe.
+    const response = await queryLocalSocket(name);
+    if (response !== null) throw createInUseError(dir, parseOwner(response));
+    await this.#lockNamedSocket(dir, name);
   }
 
   /**
@@ -477,8 +470,8 @@ interface DirectoryIdentity {
 /**
  * Checks whether another server uses the same path for a different directory, for example in another
  * container. Returns false for a server in the same mount namespace, which would keep writing to the path
- * after the directory was deleted and recreated. Also returns false for older Zabra releases, which send no
- * response.
+ * after the directory was deleted and recreated. Also returns false for a server that does not
+ * respond.
  */
 function isDifferentDirectory(response: string, identity: DirectoryIdentity): boolean {
   const { id, mounts }: Partial<DirectoryIdentity> = response.startsWith("{")
@@ -521,6 +514,11 @@ function hashPath(path: string): string {
   return createHash("sha256").update(path).digest("hex").slice(0, 40);
 }
 
+/** Returns the named pipe that locks a directory on Windows, where paths are case-insensitive. */
+function getPipeName({ path }: OpenDirectory): string {
+  return `\\\\.\\pipe\\zabra-${hashPath(realpathSync.native(path).toLowerCase())}`;
+}
+
 /**
  * Finds the server that is using a data directory, without locking or modifying anything. Returns null if
  * there is no such server or it is not visible to this process.
@@ -530,8 +528,7 @@ export async function findDirectoryOwner(path: string): Promise<LockOwner | null
   if (dir === null) return null;
   try {
     if (process.platform !== "win32") return await queryOwner(dir, getDirectoryId(dir));
-    const name = hashPath(realpathSync.native(dir.path).toLowerCase());
-    return parseOwner(await queryLocalSocket(`\\\\.\\pipe\\zabra-${name}`));
+    return parseOwner(await queryLocalSocket(getPipeName(dir)));
   } finally {
     if (dir.fd !== null) closeSync(dir.fd);
   }

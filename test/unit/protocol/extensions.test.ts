@@ -21,13 +21,12 @@ describe("Zabra's extensions of the quorum protocol", () => {
 
   it("encodes and decodes PING data, and ignores further bytes", () => {
     const data = { leaderTimeoutMs: 1800 };
-    expect(Uint8Array.from(encodePingData(data))).to.deep.equal(fromHex("01 00000708 00000000"));
-    expect(decodePingData(fromHex("01 00000708 00000001 fffffffffffffffe"))).to.deep.equal(data);
+    expect(Uint8Array.from(encodePingData(data))).to.deep.equal(fromHex("01 00000708"));
+    expect(decodePingData(fromHex("01 00000708 00000000"))).to.deep.equal(data);
   });
 
-  it("reads the PINGs of ZooKeeper and of Zabra 0.1.0", () => {
+  it("reads the PINGs of ZooKeeper", () => {
     expect([null, fromHex(""), fromHex("02")].map(decodePingData)).to.deep.equal([null, null, null]);
-    expect(decodePingData(fromHex("01"))).to.deep.equal({ leaderTimeoutMs: 0 });
   });
 
   it("appends the move report to ZooKeeper's ACKEPOCH data", () => {
@@ -36,11 +35,6 @@ describe("Zabra's extensions of the quorum protocol", () => {
     expect(Uint8Array.from(encodeAckEpoch(7, report))).to.deep.equal(fromHex(hex));
     expect(decodeMoveReport(fromHex(`${hex} 99`))).to.deep.equal(report);
     expect(decodeMoveReport(fromHex("00000007"))).to.equal(null);
-  });
-
-  it("reads the move report of Zabra 0.2.0", () => {
-    const report = { epoch: 6, count: 3, hasSuspendedClients: true, wasLeader: false };
-    expect(decodeMoveReport(fromHex("00000007 00000006 0000000000000003 01"))).to.deep.equal(report);
   });
 
   it("encodes and decodes the move summary, which ZooKeeper's UPTODATE lacks", () => {

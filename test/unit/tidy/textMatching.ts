@@ -3,7 +3,6 @@
 
 /** The files that may match text, and where that text comes from. */
 export const textSourceByFile: Readonly<Record<string, string>> = {
-  "src/cli/health/olderServers.ts": "older Zabra servers",
   "src/cli/storedData/downloadSnapshot.ts": "OpenSSL",
   "src/node/gss/errorHints.ts": "the Kerberos library",
   "src/server/tls/handshakeErrors.ts": "OpenSSL",

@@ -1,9 +1,8 @@
 import { CreateMode } from "../../../../protocol/flags.ts";
 import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
-import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { AclList, Stat, type ACL } from "../../../../protocol/records/client.ts";
+import { AclList, type ACL } from "../../../../protocol/records/client.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { escapeInvisible } from "../../../util/escapeInvisible.ts";
 import { LargeSet } from "../../../util/largeCollections.ts";
@@ -208,9 +207,6 @@ export class AuditTrail {
       this.#pendingBySession.delete(clientId);
       return this.#logSessionClose(clientId, op.record?.paths2Delete ?? []);
     }
-    // A leader running an earlier Zabra release deletes large sets of ephemeral nodes in multis with session
-    // ID 0.
-    if (op.type === OpCode.multi && clientId === 0n) return this.#logEphemeralBatch(op.record);
     if (op.type === OpCode.createSession) return;
     // On a leader, skip writes from learners. They may have the same session and cxid as a local client's
     // write.
@@ -280,17 +276,6 @@ export class AuditTrail {
     const paths = new LargeSet<string | null>();
     for (const path of [...listedPaths, ...this.#tree.getEphemerals(sessionId)]) paths.add(path);
     for (const path of paths) this.#logEphemeralDeletion(sessionId, path);
-  }
-
-  #logEphemeralBatch(ops: readonly TxnOp[]): void {
-    for (const op of ops) {
-      const [path = null] = getTxnPaths(op);
-      const ref = this.#tree.find(path ?? "");
-      if (ref === noNode) continue;
-      const statWriter = new JuteWriter(128);
-      this.#tree.writeStat(ref, statWriter);
-      this.#logEphemeralDeletion(Stat.read(new JuteReader(statWriter.view())).ephemeralOwner, path);
-    }
   }
 
   #logEphemeralDeletion(sessionId: bigint, znode: string | null): void {

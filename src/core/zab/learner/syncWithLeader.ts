@@ -575,7 +575,7 @@ export class LearnerSync {
     // Leaders older than ZooKeeper 3.5 do not send a configuration.
     if (data !== null && data.length > 1) {
       this.#leaderConfig = readConfig(data);
-      // ZooKeeper and earlier Zabra releases can send a proposed configuration in NEWLEADER. This server may
+      // ZooKeeper can send a proposed configuration in NEWLEADER. This server may
       // have missed the committed configuration, which it needs before it stores the new history. Return to
       // leader election once, because the leader's vote includes the committed configuration.
       const proposedVersion = this.proposedConfigVersion;

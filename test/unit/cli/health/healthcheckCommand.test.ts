@@ -141,19 +141,6 @@ describe("zabra healthcheck", () => {
     expect(await hasPossibleDataLoss("no missing data", { possibleDataLoss: false })).to.equal(false);
   });
 
-  it("infers possible data loss from the reason of an older server", async () => {
-    for (const detail of [
-      "without a vote, for damaged or missing data: server 2",
-      "server 2 cannot vote because of corrupt or missing data",
-      "this server has lost its logs, so it does not vote",
-      "this server is empty or has lost data, so it does not vote",
-    ])
-      expect(await hasPossibleDataLoss(`no leader: looking for 3 s; ${detail}`), detail).to.equal(true);
-    expect(await hasPossibleDataLoss("no leader: looking for 3 s; the election is not decided yet")).to.equal(
-      false,
-    );
-  });
-
   it("treats a degraded server as ready unless the server is read-only", async () => {
     handleRequest = createHandler({ codes: ["memory_short"], reasons: ["memory is short"] });
     expect(await runCheck()).to.deep.equal([0, "ready\nmemory is short\n"]);

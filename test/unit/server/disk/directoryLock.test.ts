@@ -207,17 +207,17 @@ describe("DirectoryLock", function () {
     });
   });
 
-  it("cannot be acquired while an earlier Zabra release holds its legacy lock", async () => {
+  it("cannot be acquired while a process that does not identify itself has locked the path", async () => {
     const hash = createHash("sha256").update(dir).digest("hex").slice(0, 40);
-    const legacyLock: Server = createServer((socket) => socket.destroy()).listen(`\0zabra-${hash}`);
-    await once(legacyLock, "listening");
+    const pathLock: Server = createServer((socket) => socket.destroy()).listen(`\0zabra-${hash}`);
+    await once(pathLock, "listening");
     expect(await tryLock(dir)).to.include("in use by another server");
-    legacyLock.close();
-    await once(legacyLock, "close");
+    pathLock.close();
+    await once(pathLock, "close");
     expect(await tryLock(dir)).to.equal("taken");
   });
 
-  it("prevents an earlier Zabra release from acquiring its legacy lock", async () => {
+  it("locks the path of the directory too", async () => {
     const lock = await DirectoryLock.acquire([dir], warn);
     const hash = createHash("sha256").update(dir).digest("hex").slice(0, 40);
     const [error]: unknown[] = await once(createServer().listen(`\0zabra-${hash}`), "error").catch(
