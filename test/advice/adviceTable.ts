@@ -183,7 +183,6 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
       "keeps the data if a dataDir with a comment in its name is resolved as the server says",
     "rename the directory and update":
       "keeps the data if a dataDir with a comment in its name is resolved as the server says",
-    "move the logs that do": "keeps the logs of an earlier release if dataLogDir is empty",
   },
   "server/config/myid.ts": { "delete the file": "keeps the data if an invalid myid file is deleted" },
   "server/config/serverList.ts": {
@@ -244,7 +243,6 @@ export const unrelatedClauses: Readonly<Record<string, readonly string[]>> = {
   "server/admin/commands/snapshotAndRestore.ts": ["restore command failed: <>"],
   "server/config/adminConfig.ts": ["replace all data"],
   "server/config/authConfig.ts": ["remove the setting or set"],
-  "server/config/dataDirResolution.ts": ["remove the setting to store"],
   "server/config/jvmOptionsAndEnv.ts": ["move it to SERVER_JVMFLAGS"],
   "server/config/saslAndJaasConfig.ts": ["rename it and define users"],
   "server/config/startScriptChecks.ts": ["remove them from the script"],

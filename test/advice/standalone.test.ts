@@ -351,14 +351,23 @@ describe("advice for a standalone server", function () {
     await expectRecovered(dirs, [...paths, ...more]);
   });
 
-  it("keeps the logs of an earlier release if dataLogDir is empty", async () => {
+  it("rejects an empty dataLogDir, and keeps the logs in the working directory", async () => {
     const file = join(root, "zoo.cfg");
-    cpSync(listLogs()[0], join(snapshotDir, "log.1"));
     writeConfig(file, { dataDir: dirs.dataDir, dataLogDir: "", clientPort: 0 });
-    const error = await runCommand(`cd ${dirs.dataLogDir} && zabra --check-config ${file}`).catch(String);
-    expect(error).to.include("move the logs that do not belong to this server elsewhere, and set dataLogDir");
-    moveFiles(snapshotDir, join(root, "elsewhere"), "log.");
+    const error = await runCommand(`cd ${dirs.dataLogDir} && zabra ${file}`).catch(String);
+    expect(error).to.include("dataLogDir=: must not be empty").and.include("the working directory");
     await expectRecovered(dirs, paths);
+  });
+
+  it("rejects a new dataLogDir while the logs are in dataDir", async () => {
+    moveFiles(join(dirs.dataLogDir, "version-2"), snapshotDir, "log.");
+    const config = { dataLogDir: dirs.dataLogDir };
+    const error = await startServer({ dataDir: dirs.dataDir, config }).then(
+      (server) => server.stop(),
+      String,
+    );
+    expect(error).to.include(snapshotDir).and.include("log");
+    await expectRecovered({ ...dirs, dataLogDir: dirs.dataDir }, paths);
   });
 
   it("keeps the data if an invalid myid file is deleted", async () => {

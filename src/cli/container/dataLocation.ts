@@ -201,7 +201,7 @@ export function selectLocation(candidates: readonly DataLocation[], warnings: st
     throw new ZabraError(
       `found ZooKeeper data in ${dirsWithData.join(" and in ")}, and cannot tell which data to serve`,
       `${lastWrites.join(", and ")}. The default image wrote to /data and /datalog if no other volume was ` +
-        "mounted, and Zabra 0.1.0 always did. Back up all of these directories first, for example with docker cp. " +
+        "mounted. Back up all of these directories first, for example with docker cp. " +
         "Then rename the version-2 directories of the data that you do not want to serve, or remove its " +
         "volumes from this container. " +
         "If the data and the logs that you keep are not on anonymous volumes, `docker compose up -d " +
@@ -223,7 +223,7 @@ export function selectLocation(candidates: readonly DataLocation[], warnings: st
       `${location.dataDir} and ${rival.dataDir} are the same directory, but both ${location.dataLogDir} and ` +
         `${rival.dataLogDir} contain transaction logs`,
       "back up both, and then rename version-2 in the log directory of the image that did not run last, or " +
-        "remove that image's mounts. Zabra 0.1.0 wrote to /data and /datalog",
+        "remove that image's mounts",
     );
   for (const { image, dataDir } of candidates)
     if (image !== "official" && !hasData(dataDir) && resolve(dataDir) !== resolve(location.dataDir))

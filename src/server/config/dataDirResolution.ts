@@ -11,9 +11,9 @@ import { escapePath } from "./zooCfgParser.ts";
 
 /**
  * Resolves ambiguous dataDir and dataLogDir values such as `/x # note` or `~/x`. Zabra corrects such values,
- * but ZooKeeper and an earlier Zabra release read them literally. If only the literal directory contains
- * data, that directory is used with a warning. Throws ZabraError if both the literal and corrected
- * directories contain data, or if the value is invalid.
+ * but ZooKeeper reads them literally. If only the literal directory contains data, that directory is used with
+ * a warning. Throws ZabraError if both the literal and corrected directories contain data, or if the value is
+ * invalid.
  */
 export function resolveDataDirs(settings: Settings, { entries, literalValues }: ExplicitConfig): void {
   const findEntry = (key: SettingName): ConfigEntry | undefined =>
@@ -24,7 +24,7 @@ export function resolveDataDirs(settings: Settings, { entries, literalValues }: 
   if (dataDir !== undefined) resolveAmbiguousDir(settings, dataDir, literalDataDir, getDataDirUsage);
   const dataLogDir = findEntry("dataLogDir");
   if (dataLogDir === undefined || (dataLogDir.value === "" && dataLogDir.problem === undefined)) return;
-  // If dataLogDir uses a nonstandard syntax, an earlier release ignored it and wrote the logs to dataDir.
+  // If dataLogDir uses a nonstandard syntax, ZooKeeper ignores it and writes the logs to dataDir.
   const literalLogDir = literalValues.get("dataLogDir");
   const isIgnored = literalLogDir === undefined;
   const getUsage = (dir: string): DirUsage => getLogDirUsage(dir, !isIgnored);
@@ -38,7 +38,7 @@ export function resolveDataDirs(settings: Settings, { entries, literalValues }: 
 const DirUsage = { none: 0, exists: 1, myid: 2, data: 3, unknown: 4 } as const;
 type DirUsage = (typeof DirUsage)[keyof typeof DirUsage];
 
-/** @param isDataDir Whether `literalDir` is dataDir, which an earlier release used instead. */
+/** @param isDataDir Whether `literalDir` is dataDir, which ZooKeeper uses instead. */
 function resolveAmbiguousDir(
   settings: Settings,
   { key, value, origin, warning, problem }: ConfigEntry,
@@ -63,16 +63,15 @@ function resolveAmbiguousDir(
     return;
   }
   const literalPath = resolve(literalDir);
-  const otherServers = isDataDir ? "an earlier Zabra release" : "ZooKeeper and an earlier Zabra release";
   if (intendedUsage === DirUsage.data)
     throw new ZabraError(
-      `${origin}: ${key} resolves to ${intendedDir}, but to ${literalPath} in ${otherServers}, and ` +
+      `${origin}: ${key} resolves to ${intendedDir}, but to ${literalPath} in ZooKeeper, and ` +
         "both directories contain data",
       `move the data that does not belong to this server elsewhere, and set ${key} to the remaining ` +
         "directory",
     );
   settings.notices.warn(
-    `${origin}: ${key} resolves to ${literalPath}, as in ${otherServers}, because ` +
+    `${origin}: ${key} resolves to ${literalPath}, as in ZooKeeper, because ` +
       `that directory ${literalUsage === DirUsage.exists ? "exists" : "contains the data"}`,
     `set ${key}=${escapePath(literalPath)}` +
       (isDataDir ? "" : ", or stop the server, rename the directory and update the setting"),
@@ -107,27 +106,15 @@ function listDirectory(dir: string): readonly string[] | null {
   }
 }
 
-/**
- * Returns the transaction log directory. As in ZooKeeper, an empty dataLogDir is rejected. However, an
- * earlier release treated that value as the working directory, so if the logs exist only there, that
- * directory is used with a warning.
- */
+/** Returns the transaction log directory. As in ZooKeeper, an empty dataLogDir is rejected. */
 export function resolveLogDir(settings: Settings, dataDir: string): string {
   const configuredDir = settings.getString("dataLogDir", dataDir);
   if (configuredDir !== "") return resolveSharedDir(settings, dataDir, configuredDir);
-  const legacyDir = findLegacyLogDir(settings, {
-    key: "dataLogDir",
-    legacyDir: resolve("."),
-    intendedDir: dataDir,
-  });
-  if (legacyDir !== null) return legacyDir;
-  const hint = "specify the transaction log directory, or remove the setting to store the logs in dataDir";
-  if (!hasSnapshotsWithoutLogs(dataDir)) throw settings.createError("dataLogDir", "must not be empty", hint);
   throw settings.createError(
     "dataLogDir",
-    `is empty, and ${join(dataDir, "version-2")} contains snapshots but no logs. An earlier Zabra ` +
-      "release wrote the logs to version-2 in its working directory; set dataLogDir to that working " +
-      "directory",
+    "must not be empty",
+    "set it to the directory that has this server's transaction logs in version-2. If the server has run with " +
+      "the empty value, that is the working directory that it had then. A new server needs no dataLogDir",
   );
 }
 
@@ -145,74 +132,6 @@ function resolveSharedDir(settings: Settings, dataDir: string, logDir: string): 
     `to prevent that, and before a rollback, set dataLogDir=${escapePath(dataDir)}`,
   );
   return dataDir;
-}
-
-/** The legacy and current interpretations of a directory setting. */
-interface LegacyDirCandidates {
-  readonly key: SettingName;
-  /** The directory that the earlier release used. */
-  readonly legacyDir: string;
-  /** The directory that the current release would use. */
-  readonly intendedDir: string;
-}
-
-/**
- * Returns `legacyDir` if only that directory contains transaction logs, because the server would otherwise
- * start without them. Returns null if `legacyDir` has no logs. Throws ZabraError if both directories contain
- * logs.
- */
-function findLegacyLogDir(
-  settings: Settings,
-  { key, legacyDir, intendedDir }: LegacyDirCandidates,
-): string | null {
-  const isSameDir = isSamePath(legacyDir, intendedDir);
-  if (!hasTransactionLogs(legacyDir, isSameDir)) return null;
-  const legacyLogPath = join(legacyDir, "version-2");
-  if (!isSameDir && hasTransactionLogs(intendedDir, true))
-    throw settings.createError(
-      key,
-      `an earlier release resolved this value to ${legacyDir}, and both ${legacyLogPath} and ` +
-        `${join(intendedDir, "version-2")} contain transaction logs`,
-      `move the logs that do not belong to this server elsewhere, and set ${key} to the remaining directory`,
-    );
-  settings.notices.warn(
-    `${settings.find(key)?.origin ?? key}: ${key} is empty; using the logs that an earlier release ` +
-      `wrote to ${legacyLogPath}`,
-    `set ${key}=${escapePath(legacyDir)}, or the server will fail to start from any other working directory`,
-  );
-  settings.recordEffective(key, legacyDir);
-  settings.rewrittenValues.set(key, escapePath(legacyDir));
-  return legacyDir;
-}
-
-/**
- * Returns true if the directory's version-2 subdirectory contains transaction logs. A directory that also
- * contains snapshots is assumed to belong to another server and is ignored, unless it is this server's
- * dataDir. An unreadable dataDir is assumed to contain logs.
- */
-function hasTransactionLogs(dir: string, isDataDir: boolean): boolean {
-  try {
-    const fileNames = readdirSync(join(dir, "version-2"));
-    return (
-      fileNames.some((name) => parseLogName(name) !== null) && (isDataDir || !fileNames.some(isSnapshotName))
-    );
-  } catch (error) {
-    const isMissing = getErrorCode(error) === "ENOENT";
-    return isMissing ? false : isDataDir;
-  }
-}
-
-/**
- * Returns true if a data directory has snapshots but no transaction logs, which indicates that the logs are
- * stored elsewhere.
- */
-function hasSnapshotsWithoutLogs(dataDir: string): boolean {
-  try {
-    const fileNames = readdirSync(join(dataDir, "version-2"));
-    return fileNames.some(isSnapshotName) && !fileNames.some((name) => parseLogName(name) !== null);
-  } catch {
-    return false;
-  }
 }
 
 function isSnapshotName(name: string): boolean {

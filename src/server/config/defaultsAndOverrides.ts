@@ -62,7 +62,7 @@ export interface ExplicitConfig {
   readonly entries: readonly ConfigEntry[];
   readonly warnings: readonly MessageParts[];
   readonly initialConfig: string | null;
-  /** The values as ZooKeeper would read them, by key. Empty unless the settings came from a file. */
+  /** The values as ZooKeeper would read them, by key. */
   readonly literalValues: ReadonlyMap<string, string>;
 }
 
@@ -72,14 +72,16 @@ export function readExplicitConfig(
 ): ExplicitConfig {
   if (input.file !== undefined) return readConfigFile(input.file, input.env ?? {});
   const entries =
-    input.args === undefined
+    input.entries ??
+    (input.args === undefined
       ? Object.entries(input.keys ?? {}).map(([key, value]) => ({
           key,
           value: value.trim(),
           origin: "startServer config",
         }))
-      : parsePositionalArgs(input.args);
-  return { entries: input.entries ?? entries, warnings: [], initialConfig: null, literalValues: new Map() };
+      : parsePositionalArgs(input.args));
+  const literalValues = new Map(entries.map(({ key, value }) => [key, value]));
+  return { entries, warnings: [], initialConfig: null, literalValues };
 }
 
 function readConfigFile(file: string, env: Environment): ExplicitConfig {

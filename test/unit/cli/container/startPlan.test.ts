@@ -1017,7 +1017,7 @@ describe("the container start plan", () => {
     writeData("/bitnami/zookeeper/data");
     writeData("/data", "/datalog");
     utimesSync(join(root, "datalog/version-2/log.1"), new Date("2099-01-02"), new Date("2099-01-02"));
-    expect(() => start(bitnami)).to.throw(/, and \S+ was last written at 2099-01-02.*Zabra 0.1.0.*Back up/);
+    expect(() => start(bitnami)).to.throw(/, and \S+ was last written at 2099-01-02.*Back up/);
   });
 
   it("names KAFKA_OPTS if its JAAS file is missing, unless the command can still create the file", () => {

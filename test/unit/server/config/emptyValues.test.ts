@@ -71,51 +71,14 @@ describe("handling of empty settings", () => {
   describe("dataLogDir", () => {
     const text = "clientPort=1\ndataLogDir=";
 
-    it("is rejected if empty, even if dataDir contains data", () => {
-      expect(() => load(text)).to.throw(
-        /line 3: dataLogDir=: must not be empty; specify the transaction log directory/,
-      );
-      createDataFiles("data", "snapshot.0", "log.1");
-      expect(() => load(text)).to.throw(
-        /line 3: dataLogDir=: must not be empty; specify the transaction log directory/,
-      );
-    });
-
-    it("is rejected with a working directory hint if dataDir has snapshots but no logs", () => {
-      createDataFiles("data", "snapshot.0");
-      expect(() => load(text)).to.throw(/snapshots but no logs.*its working directory/);
-    });
-
-    it("resolves to the working directory if that directory contains the transaction logs", () => {
-      createDataFiles("data", "snapshot.0");
-      createDataFiles("cwd", "log.1");
-      const { config, warnings } = load(text);
-      expect(config.disk.dataLogDir).to.equal(resolve(dir, "cwd"));
-      expect(warnings).to.have.length(1);
-      expect(warnings[0]).to.include(`set dataLogDir=${escapePath(dir)}/cwd`);
-    });
-
-    it("resolves to dataDir if dataDir is the working directory and contains transaction logs", () => {
-      createDataFiles("data", "snapshot.0", "log.1");
-      process.chdir(join(dir, "data"));
-      const { config, warnings } = load(text);
-      expect(config.disk.dataLogDir).to.equal(resolve(dir, "data"));
-      expect(warnings).to.have.length(1);
-    });
-
-    it("is rejected if both dataDir and the working directory contain transaction logs", () => {
-      createDataFiles("data", "snapshot.0", "log.1");
-      createDataFiles("cwd", "log.1");
-      expect(() => load(text))
-        .to.throw(resolve(dir, "cwd/version-2"))
-        .with.property("message")
-        .that.includes(resolve(dir, "data/version-2"));
-    });
-
-    it("is rejected if the working directory is another server's data directory", () => {
-      createDataFiles("cwd", "snapshot.0", "log.1");
-      expect(() => load(text)).to.throw(/must not be empty; specify the transaction log directory/);
-    });
+    for (const logDir of [null, "data", "cwd"])
+      it(`is rejected if empty, with ${logDir === null ? "no logs" : `the logs in ${logDir}`}`, () => {
+        createDataFiles("data", "snapshot.0");
+        if (logDir !== null) createDataFiles(logDir, "log.1");
+        expect(() => load(text)).to.throw(
+          /line 3: dataLogDir=: must not be empty; set it to .* working directory/,
+        );
+      });
 
     it("is ignored in memory-only mode", () => {
       const { config } = loadConfig({ keys: { dataLogDir: "" }, overrides: { memory: true } });

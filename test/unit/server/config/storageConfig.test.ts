@@ -8,7 +8,7 @@ import { createLog } from "../../../../src/server/log/logger.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 
 /**
- * ZooKeeper and earlier Zabra releases use the paths in zoo.cfg without normalizing them, so existing data
+ * ZooKeeper uses the paths in zoo.cfg without normalizing them, so existing data
  * may be at the literal path.
  */
 describe("data directory resolution after an upgrade", () => {
@@ -82,7 +82,7 @@ describe("data directory resolution after an upgrade", () => {
     });
   }
 
-  it("finds logs in dataDir if an earlier release ignored dataLogDir because of a BOM", () => {
+  it("finds logs in dataDir if ZooKeeper ignored dataLogDir because of a BOM", () => {
     createDataFiles("data", "log.1", "snapshot.0");
     const text = `\ufeffdataLogDir=${dir}/logs\ndataDir=${dir}/data\nclientPort=1\n`;
     const { config, warnings } = load(text);
@@ -92,16 +92,6 @@ describe("data directory resolution after an upgrade", () => {
     expect(() => load(text)).to.throw(/dataLogDir resolves to .*both directories contain data/);
     rmSync("data", { recursive: true });
     expect(load(text).config.disk.dataLogDir).to.equal(`${dir}/logs`);
-  });
-
-  it("does not advise renaming dataDir if it has the logs of a new dataLogDir", () => {
-    createDataFiles("data", "log.1", "snapshot.0");
-    const keys = { dataLogDir: `${dir}/logs` };
-    const { config, warnings } = loadConfig({ keys, overrides: { dataDir: `${dir}/data` } });
-    expect(config.disk.dataLogDir).to.equal(`${dir}/data`);
-    expect(warnings.join("\n"))
-      .to.include(`set dataLogDir=${dir}/data`)
-      .and.not.match(/rename|ZooKeeper/);
   });
 
   it("keeps the resolved directories when the server rewrites zoo.cfg", () => {
