@@ -13,7 +13,7 @@ import {
 } from "./arguments/commandTable.ts";
 import { formatOptionName, parseArguments, tokenize, type OptionToken } from "./arguments/parser.ts";
 import type { Command } from "./parsedCommand.ts";
-import { isShadowedByFile, type ToolName } from "./toolNames.ts";
+import type { ToolName } from "./toolNames.ts";
 
 type ProgramCommandName = Exclude<CommandName, ToolName>;
 
@@ -90,8 +90,6 @@ export async function parseOptions(
     // Options after a command's name belong to that command, even if the server has the same option.
     const { tokens, unknownOptions, positionals } = tokenize(serverCommand, remainingArgs, true);
     const [name = "", ...commandArgs] = positionals;
-    if (isShadowedByFile(name, remainingArgs.toSpliced(remainingArgs.indexOf(name), 1)))
-      return await parseServerOptions(remainingArgs, defines);
     if (unknownOptions.length === 0 && !tokens.some(isHelpOrVersion)) await checkSpelling(name);
     checkOptionOrder(unknownOptions, positionals);
     if (!Object.hasOwn(commands, name) || unknownOptions.length > 0 || tokens.some(isHelpOrVersion))

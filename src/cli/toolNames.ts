@@ -1,7 +1,14 @@
-import { statSync } from "node:fs";
-
-/** The tools that yield to a configuration file of the same name, as in `zabra tree`. */
-const shadowableNames = [
+/**
+ * The commands that src/cli/runTool.ts runs; most are clients of a running server. They are listed here so
+ * that the launcher can choose a bundle without loading the command table.
+ */
+const toolNames = [
+  "backup",
+  "restore",
+  "export",
+  "import",
+  "doctor",
+  "shell",
   "ls",
   "get",
   "set",
@@ -15,35 +22,7 @@ const shadowableNames = [
   "completion",
 ] as const;
 
-/**
- * The commands that src/cli/runTool.ts runs; most are clients of a running server. They are listed here so
- * that the launcher can choose a bundle without loading the command table.
- */
-const toolNames = ["backup", "restore", "export", "import", "doctor", "shell", ...shadowableNames] as const;
-
 export type ToolName = (typeof toolNames)[number];
-
-/** Matches the options of `serverCommand` that no shadowable tool has. */
-const serverOptionPattern =
-  /^--(?:port|host|data-dir|memory|(?:check|print)-config|compare(?:-charset)?|log-(?:level|format)|version)(?:=|$)/;
-
-/**
- * Whether `name` is a tool, but means a server's configuration file here. The file must come with server
- * options, or be the only argument and have content: the shell creates an empty file for `zabra tree > tree`.
- *
- * @param otherArgs The other arguments of the command line.
- */
-export function isShadowedByFile(name: string, otherArgs: readonly string[]): boolean {
-  if (!shadowableNames.some((toolName) => toolName === name)) return false;
-  const firstArg = otherArgs.find((arg) => !/^(?:-D.|--$)/.test(arg));
-  if (firstArg !== undefined && !serverOptionPattern.test(firstArg)) return false;
-  try {
-    const stats = statSync(name);
-    return stats.isFile() && (stats.size > 0 || firstArg !== undefined);
-  } catch {
-    return false;
-  }
-}
 
 /**
  * Returns the tool that a command line invokes and the remaining arguments, or null if it does not invoke a
@@ -56,5 +35,5 @@ export function parseToolInvocation(
   const nameIndex = argv.findIndex((arg) => !/^-D./.test(arg));
   const name = toolNames.find((toolName) => toolName === argv[nameIndex]);
   const args = argv.filter((_arg, index) => index !== nameIndex);
-  return name === undefined || isShadowedByFile(name, args) ? null : { name, args };
+  return name === undefined ? null : { name, args };
 }

@@ -1,4 +1,4 @@
-import { existsSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { checkWriteAccess } from "../../server/config/dataDirChecks.ts";
 import type { LoadedConfig } from "../../server/config/loadConfig.ts";
@@ -14,7 +14,6 @@ import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { resolveLogFormat, resolveLogLevel } from "../config/logLevelAndFormat.ts";
 import type { Command } from "../parsedCommand.ts";
 import { handleStatusSignal, installShutdownHandlers, type RunningServer } from "../signals.ts";
-import { isShadowedByFile } from "../toolNames.ts";
 import { deferIncrementalMarking, growHeapForLargeValues, keepYoungGenerationSmall } from "./gcTuning.ts";
 import { describeServerStatus } from "./statusLine.ts";
 import { notifySystemd } from "./systemdNotify.ts";
@@ -84,7 +83,7 @@ export async function serve(
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
     const { formatNotices } = await import("./printConfigCommand.ts");
-    const hint = formatShadowingHint(rawCommand) ?? formatDoctorHint(command);
+    const hint = formatDoctorHint(command);
     process.stderr.write(
       `${formatNotices(error.notices ?? [])}zabra: ${error.message}${compare === undefined ? await getStartupHint(error, hint) : ""}\n`,
     );
@@ -202,13 +201,8 @@ async function startServerOrMember(
  */
 const startAliases: ReadonlySet<string> = new Set(["start", "serve"]);
 
-/** Removes a leading `start` or `serve`, unless it is the only argument and names a file. */
 function stripStartAlias(positional: readonly string[]): readonly string[] {
-  const [firstArg = "", ...remainingArgs] = positional;
-  if (!startAliases.has(firstArg)) return positional;
-  return remainingArgs.length === 0 && existsSync(firstArg) && statSync(firstArg).isFile()
-    ? positional
-    : remainingArgs;
+  return startAliases.has(positional[0]) ? positional.slice(1) : positional;
 }
 
 /** Returns an error message if the first argument is neither a command nor a file. Otherwise returns null. */
@@ -220,16 +214,6 @@ function describeUnknownCommand([firstArg = ""]: readonly string[]): string | nu
         `zkServer.sh ${firstArg}`
       : "run zabra --help to list the commands, or zabra <zoo.cfg> to start a server";
   return `${firstArg} is neither a command nor a file; ${hint}`;
-}
-
-/** Returns the hint to append to a configuration error if the user may have meant a command. */
-function formatShadowingHint({
-  positional: [name = "", ...otherArgs],
-  options,
-}: ServeCommand): string | null {
-  return Object.keys(options).length === 0 && isShadowedByFile(name, otherArgs)
-    ? `. The file ./${name} hides the command zabra ${name}; run the command in another directory`
-    : null;
 }
 
 /**

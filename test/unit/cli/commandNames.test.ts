@@ -2,14 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { commands, serverCommand } from "../../../src/cli/arguments/commandTable.ts";
+import { commands } from "../../../src/cli/arguments/commandTable.ts";
 import { formatHelp, formatHelpFor, suggestCommand } from "../../../src/cli/arguments/help.ts";
-import {
-  formatOptionName,
-  parseArguments,
-  type CommandSpec,
-  type OptionSpec,
-} from "../../../src/cli/arguments/parser.ts";
+import { parseArguments, type CommandSpec } from "../../../src/cli/arguments/parser.ts";
 import { complete } from "../../../src/cli/completion/candidates.ts";
 import { quoteForBash, splitShellWords } from "../../../src/cli/completion/shellWords.ts";
 import { parseCommand } from "../../../src/cli/parseCommand.ts";
@@ -31,29 +26,12 @@ describe("a file with the name of a command", () => {
     rmSync(dir, { recursive: true });
   });
 
-  for (const line of [
-    "tree",
-    "help",
-    "shel",
-    "tree -Da=1",
-    "tree --port 0",
-    "--check-config tree",
-    "2181 tree",
-    "du --memory",
-  ])
+  for (const line of ["./tree", "shel", "--check-config ./tree", "2181 tree"])
     it(`starts a server for "${line}"`, async () => {
       expect(await parseCommand(line.split(" "))).to.include({ kind: "serve" });
     });
 
-  it("starts a server with every server option", async () => {
-    for (const [key, { placeholder }] of Object.entries<OptionSpec>(serverCommand.options)) {
-      if (["define", "help", "version"].includes(key)) continue;
-      const option = formatOptionName(key) + (placeholder === undefined ? "" : "=1");
-      expect(await parseCommand(["tree", option]), option).to.include({ kind: "serve" });
-    }
-  });
-
-  for (const line of ["tree /", "tree --server a:1", "tree -h", "help get", "ls", "du"])
+  for (const line of ["tree", "help", "tree /", "tree --server a:1", "tree -h", "help get", "ls", "du"])
     it(`runs the command for "${line}"`, async () => {
       const [name, ...args] = line.split(" ");
       expect(await parseCommand([name, ...args])).to.deep.equal({ kind: "tool", name, args });
