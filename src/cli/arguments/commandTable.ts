@@ -509,7 +509,15 @@ export const commands = {
         "allow deleting the last valid backup of an ensemble history, or a history that has not been " +
           "restored",
       ),
-      ...connectionOptions,
+      // A backup does not use the client port, so it takes only the options that apply to the AdminServer.
+      tls: { ...connectionOptions.tls },
+      ca: { ...connectionOptions.ca },
+      cert: { ...connectionOptions.cert },
+      key: { ...connectionOptions.key },
+      auth: { ...connectionOptions.auth },
+      authFile: { ...connectionOptions.authFile },
+      clientConfiguration: { ...connectionOptions.clientConfiguration },
+      define: { ...connectionOptions.define },
       help: helpOption,
     },
   },

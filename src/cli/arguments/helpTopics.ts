@@ -307,8 +307,7 @@ export const commandTopics: Readonly<
       "Each backup is written to a new subdirectory, and its path is printed. If a backup fails, its " +
         "partial files are removed.",
       "The command does not use the client port. The TLS options, --auth and --auth-file apply to the " +
-        "AdminServer; --server, --timeout, --read-only and the Kerberos options have no effect and " +
-        "cause a warning.",
+        "AdminServer in --from.",
       "Backups are grouped by ensemble history. A new history begins when an ensemble loses its data " +
         "or is rolled back, or when clients delete every persistent znode. --keep and --keep-days only " +
         "delete backups in the current history, and --delete-history never deletes the history that " +

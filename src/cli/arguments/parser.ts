@@ -233,6 +233,8 @@ function checkUnknownOptions(spec: CommandSpec, unknownOptions: readonly string[
     redactedName === undefined
       ? (findSimilarName(name, names) ?? names.find((candidate) => isAnagram(name, candidate)))
       : undefined;
+  if (name === "--server" && names.includes("--from"))
+    throw new ZabraError(`unknown option ${name}`, "use --from to select the source");
   const hint = suggestion ? `did you mean ${suggestion}?` : helpHint;
   throw new ZabraError(
     `unknown option ${redactedName ?? name}`,

@@ -6,7 +6,7 @@ import { formatMegabytes } from "../../util/byteSizes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import type { ArgumentsOf, ConnectionOptionSpecs } from "../arguments/commandTable.ts";
+import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs } from "../connection/options.ts";
 import { isAdminUrl, redactSource } from "../storedData/downloadSnapshot.ts";
 import {
@@ -19,17 +19,6 @@ import { awaitWithGracePeriod, createStopSignal } from "../transfer/interruption
 import { printBackups, type BackupResult } from "./catalog/listBackups.ts";
 import { applyRetention, deleteBackup, deleteHistory, type RetentionPolicy } from "./retentionAndDeletion.ts";
 import { takeBackup, type BackupOptions } from "./takeBackup.ts";
-
-/** Connection options that the command accepts for compatibility, but that apply only to the client port. */
-const clientPortOptions: ReadonlySet<string> = new Set<keyof ConnectionOptionSpecs>([
-  "server",
-  "timeout",
-  "readOnly",
-  "kerberos",
-  "principal",
-  "keytab",
-  "serverPrincipal",
-]);
 
 /** Implements `zabra backup`. Resolves with the exit code. */
 export async function runBackup({ values, positionals, tokens }: ArgumentsOf<"backup">): Promise<ExitCode> {
@@ -51,12 +40,6 @@ export async function runBackup({ values, positionals, tokens }: ArgumentsOf<"ba
     if (list) await printBackups(backupsDir);
     return ExitCode.EXECUTION_FINISHED;
   }
-  for (const { key, name } of tokens)
-    if (clientPortOptions.has(key))
-      printMessage(
-        `zabra backup: ${name} has no effect, because a backup does not use the client port; the source ` +
-          `is ${redactSource(source)} (--from)`,
-      );
   const retention = { count: values.keep, days: values.keepDays };
   const hasRetention = retention.count !== undefined || retention.days !== undefined;
   const task = {

@@ -30,10 +30,10 @@ describe("zabra backup messages", function () {
   });
   afterEach(() => rmSync(tempDir, { recursive: true, force: true }));
 
-  it("warns that --server does not select the source", async () => {
+  it("rejects --server, which would not select the source", async () => {
     const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir, "--server", "zk1:2181");
-    expect(code).to.equal(0);
-    expect(stderr).to.include("--server has no effect").and.include(`the source is ${dataDir}`);
+    expect(code).to.equal(2);
+    expect(stderr).to.include("unknown option --server").and.include("--from");
   });
 
   it("does not print the password in an AdminServer URL", async () => {
