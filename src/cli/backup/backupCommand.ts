@@ -8,7 +8,7 @@ import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs } from "../connection/options.ts";
-import { isAdminUrl, redactSource } from "../storedData/downloadSnapshot.ts";
+import { isAdminUrl } from "../storedData/downloadSnapshot.ts";
 import {
   findObserverDirectory,
   findStaleReason,

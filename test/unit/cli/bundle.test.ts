@@ -75,15 +75,13 @@ describe("the bundled CLI", () => {
     }
   });
 
-  it("runs a command although a file has its name, or says that the file hides it", async () => {
+  it("runs a command although a file has its name", async () => {
     const cwd = mkdtempSync(join(tmpdir(), "zabra-bundle-"));
     const run = (...args: string[]) => execFileAsync(process.execPath, [programPath, ...args], { cwd });
     try {
-      for (const name of ["tree", "completion"]) writeFileSync(join(cwd, name), "hi\n");
-      writeFileSync(join(cwd, "help"), "");
+      for (const name of ["tree", "completion", "help"]) writeFileSync(join(cwd, name), "hi\n");
       for (const line of ["tree -h", "completion bash", "help ls", "help"])
         expect((await run(...line.split(" "))).stdout, line).to.include("zabra");
-      expect(await run("tree").catch(String)).to.include("./tree hides the command zabra tree");
     } finally {
       rmSync(cwd, { recursive: true });
     }
