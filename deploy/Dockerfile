@@ -35,7 +35,8 @@ RUN userdel --remove node \
 # Docker copies this file into a new volume, which distinguishes it from a volume that Confluent's image has used.
 RUN touch /var/lib/zookeeper/.zabra
 # Link the official image's installation directory, for scripts that use absolute paths. Create only one link, because
-# scripts expect /apache-zookeeper-*-bin to expand to a single path.
+# scripts expect /apache-zookeeper-*-bin to expand to a single path. The version is part of a documented path that
+# health checks use, so it does not follow the version that the server reports.
 ARG APACHE_VERSION=3.9.6
 RUN mkdir -p /zabra/bin \
  && ln -s zabra.js /zabra/bin/zabra \

@@ -417,7 +417,7 @@ options.`,
     `A boolean is \`true\` or \`false\`, and a list is separated by commas. A secret is a string that is never logged or printed.
 An alias is a name from ZooKeeper's documentation that Zabra accepts but ZooKeeper does not read.`,
     `Settings marked *Zabra only* do not exist in ZooKeeper, and those marked with a ZooKeeper version do not exist in earlier
-versions. Where the versions have different defaults, Zabra follows 3.9.6. See [Differences](../differences.md) for details.`,
+versions. Where the versions have different defaults, Zabra follows 3.9.7. See [Differences](../differences.md) for details.`,
     ...settingTopics.map((topic) => formatTopic(topic, defaultsWithoutFile)),
     "## Other properties",
     "Set these system properties with `-D` and the full name.",

@@ -9,7 +9,6 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { FULL_VERSION } from "../../../src/core/metrics/apacheVersion.ts";
 import { startServer } from "../../../src/index.ts";
 import { printTotals } from "../../../test/harness/results.ts";
 import {
@@ -54,8 +53,7 @@ async function runZkCli(commonArgs: readonly string[]): Promise<ShellResult[]> {
     results.push({
       words: commands[results.length],
       code: Number(code),
-      // Zabra reports an earlier version than the control.
-      out: decodeField(stdout).replace(/(?<=^ZooKeeper CLI version: )3\.9\.\d+-.* UTC$/m, FULL_VERSION),
+      out: decodeField(stdout),
       err: decodeField(stderr),
     });
   }

@@ -67,9 +67,7 @@ function compare(...variables: readonly string[]): Promise<string> {
 }
 
 const serviceVariable = "JVMFLAGS=-Djute.maxbuffer=4194304";
-const remedyVariable =
-  "SERVER_JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=srvr " +
-  "-Dzookeeper.multiRead.maxOps=1000 -Dzookeeper.multiRead.maxResponseBytes=67108864";
+const remedyVariable = "SERVER_JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=srvr";
 await podman("run", "--detach", "--name=zoo1", `--env=${serviceVariable}`, await buildZooKeeperImage());
 await eventually(() => podman("exec", "zoo1", "curl", "-fsS", "localhost:8080/commands/srvr"));
 

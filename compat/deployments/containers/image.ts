@@ -3,7 +3,6 @@
 //
 //   npx tsx compat/deployments/containers/image.ts
 import assert from "node:assert/strict";
-import { ZOOKEEPER_VERSION } from "../../../src/core/metrics/apacheVersion.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { imageName } from "./buildImage.ts";
 import { eventually, run } from "./commands.ts";
@@ -60,7 +59,7 @@ await check("a new container replaces the killed leader without losing writes or
 });
 
 await check("the image provides the paths and tools of the official image", async () => {
-  const script = `/apache-zookeeper-${ZOOKEEPER_VERSION}-bin/bin/zkServer.sh status
+  const script = `/apache-zookeeper-3.9.6-bin/bin/zkServer.sh status
     /apache-zookeeper-*-bin/bin/zkCli.sh ls /zookeeper
     echo srvr | nc -w 60 localhost 2181
     gosu zookeeper wget -qO- localhost:8080/commands/ruok

@@ -56,7 +56,7 @@ function getBlocks(heading: string): string[] {
 }
 
 const [variablesBlock] = getBlocks("Checklist");
-const [compareBlock, addOptionsBlock, addLimitsBlock] = getBlocks("Compare settings");
+const [compareBlock, addOptionsBlock] = getBlocks("Compare settings");
 const [statusBlock, doctorBlock] = getBlocks("Migrate an ensemble");
 const hashBlock = findShellExample("docs/reference/migration.md", "openssl dgst");
 
@@ -150,9 +150,8 @@ async function compareSettings(member: Member): Promise<void> {
   expect(output).to.include("exit code 2");
   expect(output).to.include("error: jute.maxbuffer differs: Apache ZooKeeper uses 4194304 (");
   expect(output).to.include("error: file.encoding differs: Apache ZooKeeper uses US-ASCII, but Zabra");
-  expect(output).to.include("error: multiRead.maxOps differs: Apache ZooKeeper uses 1000 (");
+  expect(output).not.to.include("multiRead");
   await runBlock(member, addOptionsBlock);
-  await runBlock(member, addLimitsBlock);
   expect(await runBlock(member, compareBlock)).to.include("no differences in security settings or limits");
   expect(await runBlock(member, statusBlock)).to.match(/^Mode: (leader|follower)$/m);
 }

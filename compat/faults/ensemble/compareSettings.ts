@@ -27,10 +27,10 @@ const settingNames = [
   "maxCnxns",
   "ssl.quorum.keyStore.password",
 ];
-/** The limits that ZooKeeper has by default since 3.9.7, and Zabra does not. */
+/** ZooKeeper has no multiRead limits before 3.9.7. */
 const defaultLimits = /^3\.(9\.([7-9]|\d\d)|10\.)/.test(process.env["APACHE_VERSION"] ?? controlVersion)
-  ? { "multiRead.maxOps": 1000, "multiRead.maxResponseBytes": 67_108_864 }
-  : {};
+  ? {}
+  : { "multiRead.maxOps": 0, "multiRead.maxResponseBytes": 0 };
 const remedyOptions = [
   ...Object.values(jvmOptions),
   ...Object.entries(defaultLimits).map(([name, value]) => `-Dzookeeper.${name}=${value}`),

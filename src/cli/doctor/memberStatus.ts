@@ -1,9 +1,8 @@
 import { parseConnectString } from "../../client/connectString.ts";
 import { createLinkFactory } from "../../client/node/linkFactory.ts";
 import type { TlsOptions } from "../../client/node/tls.ts";
-import { FULL_VERSION, ZOOKEEPER_VERSION } from "../../core/metrics/apacheVersion.ts";
 import { parseSrvrResponse } from "../../util/srvrResponse.ts";
-import { sendFourLetterCommand } from "../fourLetterClient.ts";
+import { sendFourLetterCommand, type FourLetterResponse } from "../fourLetterClient.ts";
 import {
   getLeaderlessState,
   parseHealthResponse,
@@ -40,16 +39,19 @@ export async function queryMemberStatus(
   // The WebSocket transport does not carry four-letter commands.
   if (server.url !== undefined) return { row: unknownRow, conditions: null };
   const openLink = await createLinkFactory(address, tls);
-  const send = async (command: string): Promise<string> =>
-    String(
-      (await sendFourLetterCommand((listener) => openLink(server, listener), command, responseLimits)).bytes,
-    );
+  const send = (command: string): Promise<FourLetterResponse> =>
+    sendFourLetterCommand((listener) => openLink(server, listener), command, responseLimits);
 
-  const { version, mode, isNotServing, zxid: zxidText } = parseSrvrResponse(await send("srvr"));
+  const {
+    version,
+    mode,
+    isNotServing,
+    zxid: zxidText,
+  } = parseSrvrResponse(String((await send("srvr")).bytes));
   const zxid = zxidText === undefined ? undefined : BigInt(zxidText);
   if (version === undefined && !isNotServing) return { row: unknownRow, conditions: null };
-  const mayBeZabra = version === undefined || version === FULL_VERSION;
-  const health = mayBeZabra && canTryHlth ? parseHealthResponse(await send("hlth")) : null;
+  const response = canTryHlth ? await send("hlth") : null;
+  const health = response === null ? null : parseHealthResponse(String(response.bytes));
   if (health !== null) {
     const { serverId, role, version: zabraVersion, conditions } = health;
     return {
@@ -60,13 +62,10 @@ export async function queryMemberStatus(
     };
   }
   const role = mode ?? "not serving";
-  // Zabra 0.1.0 reports ZooKeeper's version, and differs only in `envi`, which may not be whitelisted.
-  const envi = mayBeZabra ? await send("envi") : "";
-  const number = (version ?? /^zookeeper\.version=(.*)$/m.exec(envi)?.[1])?.split(/[-,]/)[0] ?? null;
-  const product = envi.includes("java.vendor=Node.js")
-    ? { product: "Zabra", version: "0.1.0" }
-    : !mayBeZabra || envi.includes("java.vendor=")
-      ? { product: "ZooKeeper", version: number }
-      : { product: `ZooKeeper${number === null ? "" : ` ${ZOOKEEPER_VERSION}`} or Zabra 0.1.0` };
+  // ZooKeeper closes the connection at once, so a timeout leaves the product unknown.
+  const product =
+    response?.isTruncated === true
+      ? {}
+      : { product: "ZooKeeper", version: version?.split(/[-,]/)[0] ?? null };
   return { row: { ...unknownRow, role, ...product }, conditions: null, zxid };
 }

@@ -34,7 +34,7 @@ interface QueryResult {
   readonly wasClosed?: boolean;
   /** Whether the server closed the connection during the TLS handshake, or did not answer with TLS. */
   readonly mayBePlaintext?: boolean;
-  /** False if the server is known to be ZooKeeper or an earlier release. */
+  /** False if the server is known to be ZooKeeper. */
   readonly mayReportHealth: boolean;
 }
 
@@ -223,7 +223,7 @@ function noteSkippedChecks(
 /** Reports an unfinished upgrade. The finding is only a note, because mixed ensembles work. */
 function checkVersions(rows: readonly MemberRow[]): Finding[] {
   const labels = rows.flatMap(({ product, version, role }) =>
-    // The product of a server without `hlth` and without a leader is a guess.
+    // ZooKeeper does not report its version while it has no leader.
     product === null || role === "not serving" ? [] : [[product, version ?? []].flat().join(" ")],
   );
   if (new Set(labels).size < 2) return [];
@@ -304,7 +304,7 @@ async function queryServer(
   }
 }
 
-/** Detects a release that has `hlth`, without a request that other servers would log as malformed. */
+/** Returns false for ZooKeeper, which would log `hlth` as a malformed request. */
 function hasSizeScan(zk: ZooKeeper): Promise<boolean> {
   const path = formatSizeScanPath({ root: "/", cursor: 2 ** 31 - 1 });
   const call = getSession(zk).request(OpCode.getData, "/", { path, watch: false });

@@ -383,12 +383,11 @@ const MAIN_CLASS_PATTERN = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeer
 /** Properties that ZooKeeper itself sets for `secureClientPort`, `ssl.crl` and `ssl.ocsp`. */
 const DERIVED_PROPERTY_PATTERN =
   /^zookeeper\.authProvider\.x509$|\.(checkRevocation|enableCRLDP|enableStatusRequestExtension)$/;
-/** Matches the JAR of ZooKeeper 3.9.7 or later. ZooKeeper 3.8.7 has no multiRead limits. */
-const MULTI_READ_LIMITS_JAR_PATTERN = /\bzookeeper-3\.(9\.([7-9]|\d\d)|10\.)[^/:]*\.jar/;
-/** The default limits of ZooKeeper 3.9.7 and later. Zabra has none by default. */
-const MULTI_READ_DEFAULTS: ReadonlyMap<SettingName, string> = new Map([
-  ["multiRead.maxOps", "1000"],
-  ["multiRead.maxResponseBytes", "67108864"],
+/** Matches the JAR of ZooKeeper 3.6 to 3.9.6, which have multiRead but do not limit it. */
+const UNLIMITED_MULTI_READ_JAR_PATTERN = /\bzookeeper-3\.([6-8]\.|9\.[0-6](?!\d))[^/:]*\.jar/;
+const UNLIMITED_MULTI_READ: ReadonlyMap<SettingName, string> = new Map([
+  ["multiRead.maxOps", "0"],
+  ["multiRead.maxResponseBytes", "0"],
 ]);
 const APACHE_3_10_JAR_PATTERN = /\bzookeeper-3\.10\.[^/:]*\.jar/;
 /** Defaults that changed in ZooKeeper 3.10. Zabra keeps the 3.9 defaults. */
@@ -444,8 +443,8 @@ export async function inspectApacheProcess(pid: string): Promise<ApacheServer> {
     (await applyAdminProperties(settings, commandLine.slice(mainClassIndex).join(" "), jvm.notices))
   )
     sources.push("AdminServer");
-  if (hasJar(MULTI_READ_LIMITS_JAR_PATTERN))
-    applyDefaults(settings, MULTI_READ_DEFAULTS, "the default since 3.9.7");
+  if (hasJar(UNLIMITED_MULTI_READ_JAR_PATTERN))
+    applyDefaults(settings, UNLIMITED_MULTI_READ, "no limit before 3.9.7");
   if (isVersion310) applyDefaults(settings, APACHE_3_10_DEFAULTS, "the 3.10 default");
   const jaasProperties = readJaasProperties(jvm, settings);
   const encoding = settings.properties.get("file.encoding")?.value;

@@ -7,7 +7,7 @@ import { ZOOKEEPER_VERSION } from "../../core/metrics/apacheVersion.ts";
  */
 declare const PACKAGE_VERSION: string | undefined;
 
-/** Returns a version string such as `zabra 0.1.0 (as Apache ZooKeeper 3.9.6, on Node 20…)`. */
+/** Returns a version string such as `zabra 0.3.0 (as Apache ZooKeeper 3.9.7, on Node 20…)`. */
 export function formatVersion(): string {
   // Scripts parse the second word, so the build metadata goes at the end.
   const [version, build] = getPackageVersion().split("+");

@@ -172,17 +172,24 @@ describe("zabra doctor with a server that rejects clients", () => {
 });
 
 describe("the doctor's member table", () => {
+  const health = JSON.stringify({
+    ready: true,
+    reasons: [],
+    serverId: 1,
+    role: "follower",
+    version: "7.7.7",
+  });
   const cases = [
     ["3.8.4-abc, built on 2024", "", "ZooKeeper", "3.8.4"],
-    [FULL_VERSION, "java.vendor=Debian", "ZooKeeper", "3.9.6"],
-    [FULL_VERSION, "java.vendor=Node.js", "Zabra", "0.1.0"],
-    [FULL_VERSION, "envi is not executed", "ZooKeeper 3.9.6 or Zabra 0.1.0", null],
+    [FULL_VERSION, "", "ZooKeeper", "3.9.7"],
+    [FULL_VERSION, health, "Zabra", "7.7.7"],
+    ["3.9.6-abc, built on 2026", health, "Zabra", "7.7.7"],
   ] as const;
-  for (const [srvrVersion, envi, product, version] of cases)
-    it(`identifies ${product} ${version ?? "without a guess"}`, async () => {
+  for (const [srvrVersion, hlth, product, version] of cases)
+    it(`identifies ${product} ${version} if srvr reports ${srvrVersion.slice(0, 5)}`, async () => {
       const responses: Record<string, string> = {
         srvr: `Zookeeper version: ${srvrVersion}\nMode: follower\n`,
-        envi,
+        hlth,
       };
       const server = createServer((socket) =>
         socket.on("data", (command) => socket.end(responses[String(command)] ?? "")),

@@ -6,7 +6,7 @@ import { normalizeShellResult, runShellInProcess, type ShellResult } from "../..
 const goldenFile = new URL("../../golden/shell/answers.json", import.meta.url);
 
 /**
- * Type guard for the golden file. The file holds the output of zkCli 3.9.6 for each command in
+ * Type guard for the golden file. The file holds the output of zkCli 3.9.7 for each command in
  * compat/comparisons/shell/commands.txt, in order.
  */
 function isShellResultArray(value: unknown): value is ShellResult[] {

@@ -256,7 +256,7 @@ class ReadExecutor {
     const maxOutputLength = out.totalBytes + this.#maxMultiReadBytes;
     for (const op of ops) {
       // DIFFERS: This limit also applies if `multiRead.maxResponseBytes` is 0, to protect the heap.
-      if (out.totalBytes > maxOutputLength) return ErrorCode.MARSHALLINGERROR;
+      if (out.totalBytes > maxOutputLength) return ErrorCode.BADARGUMENTS;
       if (!isReadOp(op) || op.record.path === null) {
         writeMultiHeader(out, -1, true, -1);
         throw new InvalidMultiReadError();

@@ -166,11 +166,10 @@ export const limitSettings = {
     description:
       "Maximum total size of in-flight large requests. A request that would exceed it closes its connection.",
   },
-  // DIFFERS: Unlimited by default. Since 3.9.7, ZooKeeper defaults to 1000 operations and 64 MiB.
   "multiRead.maxOps": {
     kind: "prop",
     type: "int",
-    default: 0,
+    default: 1000,
     addedIn: "ZooKeeper 3.9.7",
     description:
       "Maximum number of operations in a `multiRead`. A longer request fails with `BADARGUMENTS`. `0` " +
@@ -180,11 +179,11 @@ export const limitSettings = {
     kind: "prop",
     type: "long",
     unit: "bytes",
-    default: 0,
+    default: 67_108_864,
     addedIn: "ZooKeeper 3.9.7",
     description:
       "Maximum amount of data and child names that a `multiRead` returns. A larger request fails with " +
-      "`BADARGUMENTS`. With `0`, only the [fixed limit](limits.md#requests) applies.",
+      "`BADARGUMENTS`. The [fixed limit](limits.md#requests) also applies with a larger value, and with `0`.",
   },
 } satisfies SettingDeclarations;
 

@@ -96,27 +96,20 @@ describe("--check-config --compare", function () {
 
   it("reports settings whose defaults changed in ZooKeeper 3.10", async () => {
     const pid = await startFakeJvm(["-cp", "/opt/zookeeper/lib/zookeeper-3.10.0.jar"]);
-    expect(await compare(pid)).to.match(
-      /^error: multiRead.maxOps differs: .* 1000 \(the default since 3.9.7\)/,
-    );
-    const flags =
-      "-Dzookeeper.multiRead.maxOps=1000 -Dzookeeper.multiRead.maxResponseBytes=67108864 " +
-      "-Dznode.container.maxNeverUsedIntervalMs=300000";
-    expect(await compare(pid, flags)).to.equal("");
+    expect(await compare(pid)).to.match(/^error: znode.container.maxNeverUsedIntervalMs differs: .* 300000/);
+    expect(await compare(pid, "-Dznode.container.maxNeverUsedIntervalMs=300000")).to.equal("");
   });
 
-  for (const version of ["3.9.7", "3.9.10"])
-    it(`reports the default multiRead limits of ZooKeeper ${version}`, async () => {
+  for (const version of ["3.6.4", "3.8.7", "3.9.6"])
+    it(`reports that ZooKeeper ${version} does not limit multiRead`, async () => {
       const pid = await startFakeJvm(["-cp", `/opt/zookeeper/lib/zookeeper-${version}.jar`]);
-      expect(await compare(pid)).to.match(
-        /^error: multiRead.maxOps differs: .* 1000 \(the default since 3.9.7\)/,
-      );
-      const flags = "-Dzookeeper.multiRead.maxOps=1000 -Dzookeeper.multiRead.maxResponseBytes=67108864";
+      expect(await compare(pid)).to.match(/^error: multiRead.maxOps differs: .* 0 \(no limit before 3.9.7\)/);
+      const flags = "-Dzookeeper.multiRead.maxOps=0 -Dzookeeper.multiRead.maxResponseBytes=0";
       expect(await compare(pid, flags)).to.equal("");
     });
 
-  for (const version of ["3.8.7", "3.9.6"])
-    it(`assumes no multiRead limits for ZooKeeper ${version}`, async () => {
+  for (const version of ["3.5.10", "3.9.7", "3.9.10"])
+    it(`finds no difference in the multiRead limits of ZooKeeper ${version}`, async () => {
       const pid = await startFakeJvm(["-cp", `/opt/zookeeper/lib/zookeeper-${version}.jar`]);
       expect(await compare(pid)).to.equal("");
     });

@@ -92,11 +92,7 @@ describe("OpCounters", () => {
 });
 
 describe("FULL_VERSION", () => {
-  it("equals the version reported by the recorded ZooKeeper server", () => {
-    const frames = readGoldenText("wire/fourletter.jsonl").trim().split("\n");
-    const texts = frames.map((line) =>
-      Buffer.from((JSON.parse(line) as { hex: string }).hex, "hex").toString(),
-    );
-    expect(texts.some((text) => text.startsWith(`Zookeeper version: ${FULL_VERSION}\n`))).to.equal(true);
+  it("equals the version reported by the recorded zkCli", () => {
+    expect(readGoldenText("shell/answers.json")).to.include(`ZooKeeper CLI version: ${FULL_VERSION}\\n`);
   });
 });

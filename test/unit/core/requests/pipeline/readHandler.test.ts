@@ -218,6 +218,19 @@ describe("read request handling", () => {
     expect(errorCodes).to.deep.equal([OK, BADARGUMENTS, BADARGUMENTS, BADARGUMENTS]);
   });
 
+  it("limits a multiRead to 1000 operations by default, as ZooKeeper 3.9.7 does", () => {
+    const client = new CoreHarness().createSession();
+    const op = { type: OpCode.getData, record: { path: "/", watch: false } } as const;
+    const errorCodes = [1000, 1001].map(
+      (length) =>
+        client.call(
+          OpCode.multiRead,
+          Array.from({ length }, () => op),
+        ).err,
+    );
+    expect(errorCodes).to.deep.equal([ErrorCode.OK, ErrorCode.BADARGUMENTS]);
+  });
+
   it("continues a multiRead after a failed read but stops at an invalid operation", () => {
     const { client } = createFixture();
     const createGetDataOp = (path: string | null) =>
