@@ -1,17 +1,19 @@
 /*
- * Checks that the programs and data of earlier releases work with a built checkout.
+ * Checks that the programs of the last release, and the data of every release, work with a built checkout.
  *
  *   npm run compat:releases -- [INTERFACE | INTERFACE/PROGRAM]... [--checkout DIR] [--verbose]
  */
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 import { getLoadFactor } from "../../test/harness/loadFactor.ts";
 import { check, fail, printTotals, recordResult } from "../../test/harness/results.ts";
 import { repoRoot } from "../harness/paths.ts";
+import { baseline } from "./baseline.ts";
 import {
   buildPrograms,
   compile,
@@ -33,6 +35,8 @@ const interfaces = [
   "library",
   "configuration",
 ];
+/** These programs run once for each release whose data the current recorders have written. */
+const perReleasePrograms = ["storage/shutdownFiles", "storage/containerVolumes"];
 const workerCount = 5;
 const programTimeoutMs = 600_000;
 
@@ -56,6 +60,26 @@ function selectPrograms(): string[] {
   }
   if (selection.length === 0) return programs;
   return programs.filter((program) => selection.includes(program) || selection.includes(dirname(program)));
+}
+
+function listRuns(program: string): string[] {
+  if (!perReleasePrograms.includes(program)) return [program];
+  const dataDir = join(repoRoot, "compat/releases/data");
+  return readdirSync(dataDir)
+    .filter((release) => existsSync(join(dataDir, release, "containers.tgz")))
+    .map((release) => `${program} ${release}`);
+}
+
+/** A name may leave the baseline only with an upgrade step. */
+function checkRemovedNames(): void {
+  const read = (path: string): string => readFileSync(join(repoRoot, path), "utf8");
+  const removed: Record<string, string> = JSON.parse(read("compat/releases/baseline/removed.json"));
+  const [notes] = read("CHANGELOG.md").split(`\n## ${baseline.version}\n`);
+  const names = Object.values(removed).flatMap((list) => list.split(" "));
+  assert.deepEqual(
+    names.filter((name) => !notes.includes(`\`${name}\``)),
+    [],
+  );
 }
 
 /** Runs one program, records its results and prints its progress line. */
@@ -109,11 +133,12 @@ async function checkLibraryTypes(): Promise<void> {
 }
 
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
-const programs = selectPrograms();
+const programs = selectPrograms().flatMap(listRuns);
 const pending = [...programs];
 let finishedCount = 0;
 process.stdout.write("compiling the programs in a temporary project\n");
 const projectDir = createProject(options.checkout ?? repoRoot);
+await check("the changelog names everything that was removed", async () => checkRemovedNames());
 await check("all programs compile", () => buildPrograms(projectDir));
 await Promise.all([checkLibraryTypes(), ...Array.from({ length: workerCount }, (_, id) => runWorker(id))]);
 process.exit(printTotals());

@@ -65,7 +65,8 @@ export function createProject(checkoutDir: string): string {
   writeFileSync(join(dir, "package.json"), manifest);
   for (const path of [programsPath, ...harnessFiles.map((name) => `test/harness/${name}`)])
     cpSync(join(repoRoot, path), join(dir, path), { recursive: true });
-  cpSync(join(repoRoot, "compat/releases/data"), join(dir, "data"), { recursive: true });
+  for (const name of ["data", "baseline"])
+    cpSync(join(repoRoot, "compat/releases", name), join(dir, name), { recursive: true });
 
   const modulesDir = installDependencies();
   mkdirSync(join(dir, "node_modules"));
@@ -96,7 +97,10 @@ export function buildPrograms(projectDir: string): Promise<void> {
   return compile(projectDir, "typescript-7", ["--noEmit", "false"]);
 }
 
-/** Returns the arguments for Node.js that run a built program, such as `cli/shell`, in the project. */
+/**
+ * Returns the arguments for Node.js that run a built program in the project.
+ * @param program A name such as `cli/shell`, optionally followed by a space and an argument.
+ */
 export function getProgramArguments(program: string): string[] {
-  return ["--enable-source-maps", `${programsPath}/support/main.js`, program];
+  return ["--enable-source-maps", `${programsPath}/support/main.js`, ...program.split(" ")];
 }

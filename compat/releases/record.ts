@@ -1,35 +1,47 @@
 /*
- * Records the data of a release from a built checkout, into a new directory.
+ * Records a release from its built checkout: adds its stored data to data/, and replaces baseline/.
  *
- *   npx tsx compat/releases/record.ts OUTPUT_DIR [--checkout DIR]
+ *   npx tsx compat/releases/record.ts [--checkout DIR]
  */
 import { execFileSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync } from "node:fs";
-import { basename, join, resolve } from "node:path";
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { repoRoot } from "../harness/paths.ts";
+import { baseline } from "./baseline.ts";
 import { buildPrograms, createProject, getProgramArguments } from "./project.ts";
 
-const { values, positionals } = parseArgs({
-  options: { checkout: { type: "string" } },
-  allowPositionals: true,
-});
-if (positionals.length !== 1 || existsSync(positionals[0])) {
-  process.stderr.write("usage: record.ts OUTPUT_DIR [--checkout DIR]\nOUTPUT_DIR must not exist yet.\n");
+const { checkout = repoRoot } = parseArgs({ options: { checkout: { type: "string" } } }).values;
+const runGit = (...args: string[]): string =>
+  execFileSync("git", ["-C", checkout, ...args], { encoding: "utf8" }).trim();
+const { version }: { version: string } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"));
+if (version === baseline.version || runGit("status", "--porcelain") !== "") {
+  process.stderr.write(
+    `${checkout} must be a clean checkout of a release after ${baseline.version}; select one with --checkout\n`,
+  );
   process.exit(2);
 }
-const outputDir = resolve(positionals[0]);
-const checkoutDir = values.checkout ?? repoRoot;
-const projectDir = createProject(checkoutDir);
+const projectDir = createProject(checkout);
 await buildPrograms(projectDir);
 
-mkdirSync(join(outputDir, "helpers"), { recursive: true });
-for (const path of ["python/zabra_server.py", "java/ZabraServer.java", "go/zabraserver.go"])
-  copyFileSync(join(checkoutDir, "integrations", path), join(outputDir, "helpers", basename(path)));
-for (const name of ["servers", "containers", "reference", "responseFields"]) {
+// Record inside the temporary project, so that a failure leaves the repository unchanged.
+const outputDir = join(projectDir, "recorded");
+const dataDir = join(outputDir, "data", `release${readdirSync(join(projectDir, "data")).length + 1}`);
+const baselineDir = join(outputDir, "baseline");
+for (const [name, dir] of [
+  ["servers", dataDir],
+  ["containers", dataDir],
+  ["reference", baselineDir],
+  ["responseFields", baselineDir],
+]) {
   process.stdout.write(`recording ${name}\n`);
-  execFileSync(process.execPath, [...getProgramArguments(`recorders/${name}`), outputDir], {
+  mkdirSync(dir, { recursive: true });
+  execFileSync(process.execPath, [...getProgramArguments(`recorders/${name}`), dir], {
     cwd: projectDir,
     stdio: "inherit",
   });
 }
+const release = { version, commit: runGit("rev-parse", "HEAD") };
+writeFileSync(join(baselineDir, "release.json"), `${JSON.stringify(release, null, 1)}\n`);
+writeFileSync(join(baselineDir, "removed.json"), "{}\n");
+cpSync(outputDir, join(repoRoot, "compat/releases"), { recursive: true });

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, release3, release4, release5, waitUntil, type Json } from "../support/checks.ts";
+import { assertMatches, check, waitUntil, type Json } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import {
   run,
@@ -48,7 +48,7 @@ writeFile(`${workDir}/credentials`, `digest:${superCredentials}\n`);
 const client = await WireClient.connect(server.port, { timeoutMs: 600_000 });
 await client.create("/a", "one");
 
-await release3.check("backup copies from an AdminServer or directory and prints the path", async () => {
+await check("backup copies from an AdminServer or directory and prints the path", async () => {
   const paths: string[] = [];
   for (const args of [
     ["--from", adminUrl],
@@ -80,7 +80,7 @@ await release3.check("backup copies from an AdminServer or directory and prints 
   );
 });
 
-await release3.check("backup --every repeats until it receives a signal", async () => {
+await check("backup --every repeats until it receives a signal", async () => {
   const scheduler = await serve(
     ["backup", "every", "--every", "1s", "--from", adminUrl, "--auth-file", "credentials"],
     { readyPattern: /^every\// },
@@ -92,7 +92,7 @@ await release3.check("backup --every repeats until it receives a signal", async 
   assertMatches(await scheduler.stop(), 0);
 });
 
-await release3.check("export reads from an AdminServer or a client port", async () => {
+await check("export reads from an AdminServer or a client port", async () => {
   for (const args of [[adminUrl, "--auth-file", "credentials"], serverArgs])
     assertMatches(
       parseJsonLines((await runSuccessfully("export", ...args)).stdout).find(({ path }) => path === "/a"),
@@ -102,7 +102,7 @@ await release3.check("export reads from an AdminServer or a client port", async 
   assertMatches(parseJsonLines(readFileSync(`${workDir}/a.jsonl`, "utf8")), [{ path: "/a", data: "one" }]);
 });
 
-await release3.check("import reads stdin and leaves other znodes unchanged", async () => {
+await check("import reads stdin and leaves other znodes unchanged", async () => {
   writeFile(
     `${workDir}/some.jsonl`,
     '{"path":"/b/c","data":"new","acl":["world:anyone:r"]}\n{"path":"/d","base64":"AAH/"}\n',
@@ -117,7 +117,7 @@ await release3.check("import reads stdin and leaves other znodes unchanged", asy
   );
 });
 
-await release3.check("restore and import require --yes without a terminal", async () => {
+await check("restore and import require --yes without a terminal", async () => {
   await client.set("/a", "two");
   assertMatches(
     [
@@ -129,7 +129,7 @@ await release3.check("restore and import require --yes without a terminal", asyn
   );
 });
 
-await release3.check("restore copies another server without disconnecting clients", async () => {
+await check("restore copies another server without disconnecting clients", async () => {
   const other = await serve([
     "--port",
     0,
@@ -151,7 +151,7 @@ await release3.check("restore copies another server without disconnecting client
   await other.stop();
 });
 
-await release3.check("exits with code 2 for invalid input and 1 for a failed operation", async () => {
+await check("exits with code 2 for invalid input and 1 for a failed operation", async () => {
   writeFile(`${workDir}/bad.jsonl`, '{"path":"a"}\n');
   const usageErrors = [
     ["backup"],
@@ -182,7 +182,7 @@ await release3.check("exits with code 2 for invalid input and 1 for a failed ope
   );
 });
 
-await release4.check("import reads gzip and keeps the data if a line has none", async () => {
+await check("import reads gzip and keeps the data if a line has none", async () => {
   await client.set("/a", "text");
   writeFile(`${workDir}/some.jsonl.gz`, gzipSync('{"path":"/a","acl":["world:anyone:cdrw"]}\n'));
   const { code, stderr } = await run(["import", "some.jsonl.gz", "--yes", ...serverArgs]);
@@ -193,7 +193,7 @@ await release4.check("import reads gzip and keeps the data if a line has none", 
   );
 });
 
-await release4.check("backup authenticates by IP address and creates a private directory", async () => {
+await check("backup authenticates by IP address and creates a private directory", async () => {
   const { code, stderr } = await run(["backup", "private", "--from", adminUrl, "--auth", "ip:"]);
   assertMatches([code, statSync(`${workDir}/private`).mode & 0o777], [0, 0o700], stderr);
 });
@@ -201,7 +201,7 @@ await release4.check("backup authenticates by IP address and creates a private d
 await client.close();
 await server.stop();
 
-await release5.check("restore requires --force for a source without znodes", async () => {
+await check("restore requires --force for a source without znodes", async () => {
   const empty = await serve(["--port", 0, "--data-dir", "data", "-Dzookeeper.admin.enableServer=false"]);
   await WireClient.connect(empty.port);
   const env = { ZABRA_CONNECT_STRING: `127.0.0.1:${empty.port}` };

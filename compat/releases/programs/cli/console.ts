@@ -1,6 +1,6 @@
 /* `zabra console`: its address and exit codes. */
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, release4 } from "../support/checks.ts";
+import { assertMatches, check } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { run, serve, workDir } from "../support/processes.ts";
 import { formatMonitoring, sendHttp, serveMonitored, writeServerConfig } from "../support/servers.ts";
@@ -17,7 +17,7 @@ const connectString = `127.0.0.1:${server.port}`;
 const client = await WireClient.connect(server.port, { timeoutMs: 600_000 });
 await client.create("/a", "text");
 
-await release4.check("serves the page only at the secret URL that it prints", async () => {
+await check("serves the page only at the secret URL that it prints", async () => {
   const ensembles = [
     connectString,
     `${connectString}/a`,
@@ -38,7 +38,7 @@ await release4.check("serves the page only at the secret URL that it prints", as
   assertMatches([(await sendHttp(ports.clientPort, "/")).status, await consoleProcess.stop()], [403, 0]);
 });
 
-await release4.check("exits with code 2 for a usage error and 1 for a network error", async () => {
+await check("exits with code 2 for a usage error and 1 for a network error", async () => {
   const cases = [
     [connectString, "--unknown"],
     [connectString, "--for", "other:1"],

@@ -1,7 +1,7 @@
 /* `zabra doctor`: targets, exit codes, JSON findings and repairs. */
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import type { Server } from "node:net";
-import { assertMatches, release3, release6, type Json } from "../support/checks.ts";
+import { assertMatches, check, type Json } from "../support/checks.ts";
 import { findFreePortLayout, occupyPort } from "../support/ports.ts";
 import { killAfter, run, serve, workDir, writeFile, type Arguments } from "../support/processes.ts";
 import { WireClient } from "../support/wireClient.ts";
@@ -36,7 +36,7 @@ for (const [description, target, inUse] of [
   ["a dataDir", "data", true],
   ["a running server", `127.0.0.1:${ports.clientPort}`, false],
 ] as const)
-  await release3.check(`reports ${description} as healthy`, async () => {
+  await check(`reports ${description} as healthy`, async () => {
     const report = await runDoctor("standalone", target);
     assertMatches(report, { code: 0, name: target, healthy: true, inUse, repair: null }, report.stderr);
     assertMatches(
@@ -76,7 +76,7 @@ const causes: Record<string, [number, (name: string) => unknown]> = {
 };
 
 for (const [kind, [code, cause]] of Object.entries(causes))
-  await release3.check(`reports a ${kind} finding and exits with code ${code}`, async () => {
+  await check(`reports a ${kind} finding and exits with code ${code}`, async () => {
     cpSync(`${workDir}/standalone`, `${workDir}/${kind}`, { recursive: true });
     await cause(kind);
     const report = await runDoctor(kind, "zoo.cfg");
@@ -90,12 +90,12 @@ for (const [kind, [code, cause]] of Object.entries(causes))
     assertMatches(code === 0 || typeof finding.next === "string", true, "has a next step");
   });
 
-await release3.check("exits with code 1 for an unreachable server", async () => {
+await check("exits with code 1 for an unreachable server", async () => {
   const report = await runDoctor("standalone", `127.0.0.1:${ports.clientPort}`);
   assertMatches([report.code, report.findings[0].kind, report.findings[0].weight], [1, "server", "refused"]);
 });
 
-await release3.check("--repair requires --yes, keeps a copy and lets the server start", async () => {
+await check("--repair requires --yes, keeps a copy and lets the server start", async () => {
   const { repair } = await runDoctor("damaged-log", "data");
   assertMatches(
     [repair.steps[0].kind, typeof repair.steps[0].path, /^0x\w+$/.test(repair.lastZxid)],
@@ -128,7 +128,7 @@ await release3.check("--repair requires --yes, keeps a copy and lets the server 
   await repaired.stop();
 });
 
-await release3.check("exits with code 2 for a usage error", async () => {
+await check("exits with code 2 for a usage error", async () => {
   assertMatches(
     [
       (await run(["doctor"])).code,
@@ -139,7 +139,7 @@ await release3.check("exits with code 2 for a usage error", async () => {
   );
 });
 
-await release6.check("reports the deleted log of a running server", async () => {
+await check("reports the deleted log of a running server", async () => {
   writeConfig("deleted");
   const running = await serve(["zoo.cfg"], { cwd: `${workDir}/deleted` });
   await (await WireClient.connect(running.port)).create("/a", "");

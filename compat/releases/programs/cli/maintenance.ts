@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { createServer } from "node:http";
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, release2, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { run, serve, workDir, writeFile, type Arguments } from "../support/processes.ts";
 import { WireClient } from "../support/wireClient.ts";
 
@@ -35,7 +35,7 @@ ${settings}`,
 
 const file = writeConfig("standalone", adminPort);
 
-await release2.check("exits with code 1 without a server, and 2 for an invalid file", async () => {
+await check("exits with code 1 without a server, and 2 for an invalid file", async () => {
   assertMatches(await runAndSearch(["healthcheck", file], String(adminPort)), [1, true]);
   assertMatches(await runAndSearch(["status", file], String(clientPort)), [1, true]);
   assertMatches(
@@ -47,15 +47,15 @@ await release2.check("exits with code 1 without a server, and 2 for an invalid f
 const server = await serve([file]);
 await waitUntil("the AdminServer", async () => (await run(["healthcheck", file])).code === 0);
 
-await release2.check("healthcheck prints ready", async () =>
+await check("healthcheck prints ready", async () =>
   assertMatches((await run(["healthcheck", file])).stdout, "ready\n"),
 );
 
-await release2.check("healthcheck --live prints live", async () =>
+await check("healthcheck --live prints live", async () =>
   assertMatches((await run(["healthcheck", "--live", file])).stdout, "live\n"),
 );
 
-await release2.check("healthcheck takes its target from --host, --port and -D", async () => {
+await check("healthcheck takes its target from --host, --port and -D", async () => {
   const otherConfig = writeConfig("elsewhere", closedPort);
   assertMatches(
     await runAndSearch(["healthcheck", "--host", "127.0.0.1", "--port", adminPort, otherConfig], "ready"),
@@ -68,7 +68,7 @@ await release2.check("healthcheck takes its target from --host, --port and -D", 
   );
 });
 
-await release2.check("healthcheck fails if a different server or program responds", async () => {
+await check("healthcheck fails if a different server or program responds", async () => {
   writeFile(
     `${workDir}/wrong.cfg`,
     `dataDir=./wrong
@@ -89,7 +89,7 @@ admin.serverPort=${adminPort}
   unrelatedServer.close();
 });
 
-await release2.check("healthcheck uses the client port if the AdminServer is disabled", async () => {
+await check("healthcheck uses the client port if the AdminServer is disabled", async () => {
   assertMatches(
     await runAndSearch(
       ["healthcheck", writeConfig("off", adminPort, "admin.enableServer=false\n")],
@@ -99,14 +99,14 @@ await release2.check("healthcheck uses the client port if the AdminServer is dis
   );
 });
 
-await release2.check("status prints the mode", async () => {
+await check("status prints the mode", async () => {
   const { code, stdout } = await run(["status", file]);
   assertMatches([code, stdout], [0, "Mode: standalone\n"]);
 });
 
 await server.stop();
 
-await release2.check("purge keeps at least three snapshots and lists the removed files", async () => {
+await check("purge keeps at least three snapshots and lists the removed files", async () => {
   writeFile(
     `${workDir}/purged.cfg`,
     `dataDir=./purged

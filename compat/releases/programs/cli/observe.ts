@@ -1,7 +1,7 @@
 /* `zabra observe`: options, JSON output, exit codes and its data directory. */
 import { cpSync, existsSync, readFileSync, statSync } from "node:fs";
 import { getLoadFactor } from "../../../../test/harness/loadFactor.ts";
-import { assertMatches, release4, waitUntil, type Json } from "../support/checks.ts";
+import { assertMatches, check, waitUntil, type Json } from "../support/checks.ts";
 import { parsePort, reserveStoredPorts } from "../support/ports.ts";
 import {
   run,
@@ -60,7 +60,7 @@ function isZxid(zxid: string): boolean {
   return /^0x[0-9a-f]+$/.test(zxid);
 }
 
-await release4.check("exits with code 2 for a usage error and 1 without an ensemble", async () => {
+await check("exits with code 2 for a usage error and 1 without an ensemble", async () => {
   const standalone = await serve(["--port", 0, "--memory", "-Dzookeeper.admin.enableServer=false"]);
   const failures = [buildArguments("none"), buildArguments("none").with(1, `127.0.0.1:${standalone.port}`)];
   const codes = await Promise.all(
@@ -94,7 +94,7 @@ const observer = await observe(["observe", ensemble, ...Object.entries(options).
 
 cpSync(`${workDir}/observed`, `${workDir}/changed`, { recursive: true });
 
-await release4.check("resumes from a stored directory and stops on SIGINT", async () => {
+await check("resumes from a stored directory and stops on SIGINT", async () => {
   const resumed = await observe(buildArguments("observed"));
   const client = await WireClient.connect(parsePort(resumed.ready.connectString));
   // The observer has no superuser, and its member list differs from the ensemble's.
@@ -106,7 +106,7 @@ await release4.check("resumes from a stored directory and stops on SIGINT", asyn
   );
 });
 
-await release4.check("exits with code 22 if its directory records a mismatch", async () => {
+await check("exits with code 22 if its directory records a mismatch", async () => {
   const { code, json, stderr } = await run(buildArguments("differed", "--for", "30s"));
   assertMatches(
     [code, json().at(-1), isZxid(json().at(-1).zxid)],
@@ -115,7 +115,7 @@ await release4.check("exits with code 22 if its directory records a mismatch", a
   );
 });
 
-await release4.check("exits with code 22 if its tree changed while it was stopped", async () => {
+await check("exits with code 22 if its tree changed while it was stopped", async () => {
   writeFile(
     `${workDir}/changed/observe.json`,
     JSON.stringify({ ...JSON.parse(readFileSync(`${workDir}/changed/observe.json`, "utf8")), digest: "0x1" }),
@@ -124,7 +124,7 @@ await release4.check("exits with code 22 if its tree changed while it was stoppe
   assertMatches([code, json().at(-1)], [22, { event: "different" }], stderr);
 });
 
-await release4.check("exits with code 0 after --for and 1 above --max-snapshot", async () => {
+await check("exits with code 0 after --for and 1 above --max-snapshot", async () => {
   const [timed, large] = await Promise.all([
     run(buildArguments("timed", "--for", `${Math.ceil(8 * getLoadFactor())}s`, "--id", 201)),
     run(buildArguments("large", "--max-snapshot", "2k", "--id", 202, "--for", "60s")),
@@ -136,7 +136,7 @@ await release4.check("exits with code 0 after --for and 1 above --max-snapshot",
   );
 });
 
-await release4.check("prints its addresses and the leader in the first line", async () => {
+await check("prints its addresses and the leader in the first line", async () => {
   const addresses = {
     connectString: `127.0.0.1:${ports.clientPort}`,
     console: `http://127.0.0.1:${ports.adminPort}/`,
@@ -148,7 +148,7 @@ await release4.check("prints its addresses and the leader in the first line", as
   assertMatches((await fetch(addresses.console)).status, 200, "the console");
 });
 
-await release4.check("serves reads and rejects writes with NotReadOnly", async () => {
+await check("serves reads and rejects writes with NotReadOnly", async () => {
   const [writer, reader] = [
     await connectAsSuperuser(follower.port),
     await WireClient.connect(parsePort(observer.ready.connectString)),
@@ -162,7 +162,7 @@ await release4.check("serves reads and rejects writes with NotReadOnly", async (
   await writer.close();
 });
 
-await release4.check("reports progress in its output, metrics and hot_paths", async () => {
+await check("reports progress in its output, metrics and hot_paths", async () => {
   const line = await waitForLine(observer, "a progress line", ({ compared }) => compared > 0);
   assertMatches([line, isZxid(line.zxid)], [{ differ: 0 }, true]);
   assertMatches(
@@ -179,7 +179,7 @@ await release4.check("reports progress in its output, metrics and hot_paths", as
   );
 });
 
-await release4.check("reports leader and membership changes", async () => {
+await check("reports leader and membership changes", async () => {
   await servers[leader - 1].stop("SIGKILL");
   await waitForLine(
     observer,
@@ -197,7 +197,7 @@ await release4.check("reports leader and membership changes", async () => {
   });
 });
 
-await release4.check("prints a summary on SIGTERM and leaves a private, usable dataDir", async () => {
+await check("prints a summary on SIGTERM and leaves a private, usable dataDir", async () => {
   assertMatches(await observer.stop(), 0);
   const last = await waitForLine(observer, "the last line", ({ end }) => end !== undefined);
   assertMatches([last, last.compared > 0], [{ end: "stopped", differ: 0 }, true]);

@@ -1,7 +1,7 @@
 /* Running servers and benchmarks with `zabra`: arguments, output, signals and exit codes. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { findFreePort, findFreePortRange } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, release1, release2, release5, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { findFreePortLayout, occupyPort } from "../support/ports.ts";
 import { run, serve, workDir, writeFile, zabraPath, type Arguments } from "../support/processes.ts";
 import { getMode, sendFourLetter, writeServerConfig } from "../support/servers.ts";
@@ -17,13 +17,13 @@ const ports = await findFreePortLayout();
 /** `zabra ensemble` derives its quorum and election ports from the client ports. */
 const ensemblePortOffsets = [0, 707, 1707];
 
-await release1.check("prints the same version for --version and version", async () => {
+await check("prints the same version for --version and version", async () => {
   const [flag, subcommand] = [await run(["--version"]), await run(["version"])];
   assertMatches([flag.code, subcommand.code, flag.stdout], [0, 0, subcommand.stdout]);
   assertMatches(/^zabra \d+\.\d+\.\d+\S* .*3\.9\.\d+.*\n$/.test(flag.stdout), true, flag.stdout);
 });
 
-await release1.check("--memory logs its address, stores nothing and stops on a signal", async () => {
+await check("--memory logs its address, stores nothing and stops on a signal", async () => {
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     const { port, ready, stop } = await serve(["--port", 0, "--memory"]);
     assertMatches(ready, {
@@ -40,7 +40,7 @@ await release1.check("--memory logs its address, stores nothing and stops on a s
   assertMatches(existsSync(`${workDir}/zabra-data`), false, "data directory exists");
 });
 
-await release1.check("--data-dir keeps data across a SIGKILL", async () => {
+await check("--data-dir keeps data across a SIGKILL", async () => {
   const args = ["--port", clientPort, "--host", "127.0.0.1", "--data-dir", "custom", "--log-level", "info"];
   let server = await serve(args);
   const client = await WireClient.connect(clientPort);
@@ -56,7 +56,7 @@ for (const [description, args, env] of [
   ["--log-level debug", ["--log-level", "debug"], {}],
   ["LOG_LEVEL=debug", [], { LOG_LEVEL: "debug" }],
 ] as const)
-  await release1.check(`${description} enables debug logging`, async () => {
+  await check(`${description} enables debug logging`, async () => {
     const server = await serve(["--port", 0, "--memory", ...args], { env });
     await (await WireClient.connect(server.port)).close();
     await server.stop();
@@ -67,7 +67,7 @@ for (const [description, args, env] of [
     );
   });
 
-await release1.check("serves with positional arguments", async () => {
+await check("serves with positional arguments", async () => {
   const server = await serve([
     "--host",
     "127.0.0.1",
@@ -82,7 +82,7 @@ await release1.check("serves with positional arguments", async () => {
   await server.stop();
 });
 
-await release1.check("serves with a configuration file and -D options", async () => {
+await check("serves with a configuration file and -D options", async () => {
   writeFileSync(`${workDir}/zoo.cfg`, "dataDir=by-file\nclientPort=0\nclientPortAddress=127.0.0.1\n");
   const server = await serve(["zoo.cfg", "-Dzookeeper.4lw.commands.whitelist=ruok"]);
   assertMatches(await sendFourLetter(server.port, "ruok"), "imok");
@@ -90,7 +90,7 @@ await release1.check("serves with a configuration file and -D options", async ()
 });
 
 function checkExitCode(description: string, code: number, args: Arguments): Promise<void> {
-  return release1.check(`exits with code ${code} for ${description}`, async () => {
+  return check(`exits with code ${code} for ${description}`, async () => {
     const result = await run(args);
     assertMatches(result.code, code, `${result.stdout}${result.stderr}: the code`);
   });
@@ -124,7 +124,7 @@ writeFileSync(
 );
 await checkExitCode("corrupt data", 21, ["--port", 0, "--data-dir", "corrupt"]);
 
-await release1.check("exits with code 20 when the transaction log cannot be written", async () => {
+await check("exits with code 20 when the transaction log cannot be written", async () => {
   // Limit the file size to 64 KiB.
   const command = ["bash", "-c", 'ulimit -f 64; exec "$0" "$@"', process.execPath, zabraPath];
   const server = await serve(["--port", 0, "--data-dir", "full", "-Dzookeeper.preAllocSize=16"], { command });
@@ -133,7 +133,7 @@ await release1.check("exits with code 20 when the transaction log cannot be writ
   assertMatches(await server.exited, 20);
 });
 
-await release1.check("bench prints JSON or a table and removes its znodes", async () => {
+await check("bench prints JSON or a table and removes its znodes", async () => {
   const server = await serve(["--port", 0, "--memory"]);
   const args = [
     "bench",
@@ -168,7 +168,7 @@ await release1.check("bench prints JSON or a table and removes its znodes", asyn
   await server.stop();
 });
 
-await release1.check("ensemble starts three servers and stops them on a signal", async () => {
+await check("ensemble starts three servers and stops them on a signal", async () => {
   const port = await findFreePortRange(3, ensemblePortOffsets);
   const ensemble = await serve(["ensemble", 3, "--port", port, "--data-dir", "ensemble"], {
     readyPattern: /^\d +\d+ +leader +\d+ +0x\w+ +\d+$/,
@@ -193,7 +193,7 @@ await release1.check("ensemble starts three servers and stops them on a signal",
   assertMatches(await ensemble.stop(), 0, "the exit code");
 });
 
-await release2.check("exits with code 14 when the election port stays in use", async () => {
+await check("exits with code 14 when the election port stays in use", async () => {
   const listener = await occupyPort(electionPort);
   writeFile(`${workDir}/member/data/myid`, "1\n");
   const servers = `server.1=127.0.0.1:${quorumPort}:${electionPort}
@@ -217,7 +217,7 @@ ${servers}`,
   listener.close();
 });
 
-await release2.check("survives SIGHUP without a terminal", async () => {
+await check("survives SIGHUP without a terminal", async () => {
   const server = await serve(["--port", 0, "--memory"]);
   process.kill(server.pid, "SIGHUP");
   await waitUntil("the SIGHUP log line", () => server.log.some(({ msg }) => msg?.includes("SIGHUP")));
@@ -225,7 +225,7 @@ await release2.check("survives SIGHUP without a terminal", async () => {
   assertMatches(await server.stop(), 0);
 });
 
-await release5.check("runs a server with the start and serve commands", async () => {
+await check("runs a server with the start and serve commands", async () => {
   writeServerConfig("start", "admin.enableServer=false\n4lw.commands.whitelist=ruok\n");
   const server = await serve(["start", "zoo.cfg"], { cwd: `${workDir}/start` });
   const other = await serve(["serve", "--port", 0, "--memory", "-Dzookeeper.admin.enableServer=false"]);

@@ -2,7 +2,7 @@
 import { chmodSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, release3, release4, release5, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import {
   checkoutDir,
   run,
@@ -85,7 +85,7 @@ const { lines, code, stderr } = await runScript(
   "--json",
 );
 
-await release3.check("--json prints exactly one line per result", () => {
+await check("--json prints exactly one line per result", () => {
   assertMatches(
     [code, lines.length],
     [0, commands.reduce((count, [, ...results]) => count + results.length, 0)],
@@ -96,7 +96,7 @@ await release3.check("--json prints exactly one line per result", () => {
 // Later commands verify the effect of those that print nothing.
 for (const [command, ...results] of commands.filter((item) => item.length > 1)) {
   const result = lines.splice(0, results.length);
-  await release3.check(`prints JSON for ${command}`, () =>
+  await check(`prints JSON for ${command}`, () =>
     assertMatches(
       result.map((line) => JSON.parse(line)),
       results,
@@ -104,7 +104,7 @@ for (const [command, ...results] of commands.filter((item) => item.length > 1)) 
   );
 }
 
-await release3.check("prints JSON for each watch event", async () => {
+await check("prints JSON for each watch event", async () => {
   const client = await WireClient.connect(server.port);
   await client.create("/seen", "");
   // The command prints nothing when the watch is set, so keep changing the znode until it reports an event.
@@ -121,7 +121,7 @@ await release3.check("prints JSON for each watch event", async () => {
   await stop("SIGKILL");
 });
 
-await release3.check("prints the same text as zkCli, on the same streams", async () => {
+await check("prints the same text as zkCli, on the same streams", async () => {
   const created = await runShell(["create", "/z", "text"]);
   assertMatches([created.code, created.stderr], [0, "Created /z\n"]);
   const result = await runShell(["get", "-s", "/z"]);
@@ -147,7 +147,7 @@ await release3.check("prints the same text as zkCli, on the same streams", async
   assertMatches((await runShell(["get", "/nothing"])).stderr, "Node does not exist: /nothing\n");
 });
 
-await release3.check("prints zkCli's prompts when it runs a script", async () => {
+await check("prints zkCli's prompts when it runs a script", async () => {
   const { code, stdout } = await runScript([
     "ls /zookeeper",
     "history",
@@ -169,7 +169,7 @@ await release3.check("prints zkCli's prompts when it runs a script", async () =>
   );
 });
 
-await release3.check("exits with code 1, 2 or 127, depending on the error", async () => {
+await check("exits with code 1, 2 or 127, depending on the error", async () => {
   const codes = [["get", "/nothing"], ["ls"], ["nonsense"], ["--unknown"]].map(
     async (args) => (await runShell(args)).code,
   );
@@ -180,7 +180,7 @@ await release3.check("exits with code 1, 2 or 127, depending on the error", asyn
   );
 });
 
-await release3.check("edit opens $EDITOR", async () => {
+await check("edit opens $EDITOR", async () => {
   writeFile(`${workDir}/editor`, '#!/bin/sh\necho edited >"$1"\n');
   chmodSync(`${workDir}/editor`, 0o755);
   assertMatches((await runShell(["edit", "/z"], { env: { EDITOR: `${workDir}/editor` } })).code, 0);
@@ -196,19 +196,19 @@ for (const args of [
   ["--auth-file", "credentials"],
   ["--auth=digest:bob:secret", "-client-configuration", "client.properties", "-timeout", "9000", "-r"],
 ])
-  await release3.check(`authenticates with ${args.join(" ")}`, async () => {
+  await check(`authenticates with ${args.join(" ")}`, async () => {
     assertMatches((await runShell([...args, "--json", "whoami"])).json(), [
       [{ scheme: "digest", user: "bob" }, { scheme: "ip" }],
     ]);
   });
 
-await release3.check("uses the path in the connect string as a chroot", async () => {
+await check("uses the path in the connect string as a chroot", async () => {
   assertMatches((await run(["shell", "--server", `${address}/zookeeper`, "--json", "ls", "/"])).json(), [
     { path: "/", children: ["config", "quota"] },
   ]);
 });
 
-await release3.check("zkCli.sh accepts -server and a JAAS file in CLIENT_JVMFLAGS", async () => {
+await check("zkCli.sh accepts -server and a JAAS file in CLIENT_JVMFLAGS", async () => {
   const command = [join(checkoutDir, "dist/bin/zkCli.sh")];
   assertMatches(
     (await run(["-server", address, "ls", "/zookeeper"], { command })).lines.at(-1),
@@ -227,7 +227,7 @@ await release3.check("zkCli.sh accepts -server and a JAAS file in CLIENT_JVMFLAG
   await secured.stop();
 });
 
-await release4.check("cp keeps the next sequence number, and diff detects changes", async () => {
+await check("cp keeps the next sequence number, and diff detects changes", async () => {
   const client = await WireClient.connect(server.port);
   await client.create("/a", "text");
   await client.delete(await client.create("/a/s-", "", { flags: CreateMode.sequential }));
@@ -246,7 +246,7 @@ await release4.check("cp keeps the next sequence number, and diff detects change
 
 await server.stop();
 
-await release5.check("shell and export connect to ZABRA_CONNECT_STRING", async () => {
+await check("shell and export connect to ZABRA_CONNECT_STRING", async () => {
   const server = await serve(["--port", 0, "--memory"]);
   const client = await WireClient.connect(server.port);
   const env = { ZABRA_CONNECT_STRING: `127.0.0.1:${server.port}` };

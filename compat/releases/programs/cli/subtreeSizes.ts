@@ -1,6 +1,6 @@
 /* The shell's `du` and `zabra snapshot --du`. */
 import { readdirSync } from "node:fs";
-import { assertMatches, release6, requireValue } from "../support/checks.ts";
+import { assertMatches, check, requireValue } from "../support/checks.ts";
 import { run, runSuccessfully, serve } from "../support/processes.ts";
 import { extractArchive } from "../support/storedData.ts";
 import { WireClient } from "../support/wireClient.ts";
@@ -31,7 +31,7 @@ for (const [options, expected] of [
     [a, b],
   ],
 ] as const)
-  await release6.check(`du ${options.join(" ")} lists the largest subtrees first`, async () => {
+  await check(`du ${options.join(" ")} lists the largest subtrees first`, async () => {
     const result = await runSuccessfully(
       "shell",
       "--server",
@@ -49,7 +49,7 @@ await server.stop();
 const directory = `${extractArchive("release6/servers")}/stopped/1/data/version-2`;
 const snapshot = `${directory}/${requireValue(readdirSync(directory).find((name) => name.startsWith("finalSnapshot.")))}`;
 
-await release6.check("snapshot --du applies --path, --depth and --count", async () => {
+await check("snapshot --du applies --path, --depth and --count", async () => {
   const result = await runSuccessfully(
     "snapshot",
     "--du",
@@ -73,7 +73,7 @@ await release6.check("snapshot --du applies --path, --depth and --count", async 
   );
 });
 
-await release6.check("snapshot --du exits with code 1 for a missing path", async () => {
+await check("snapshot --du exits with code 1 for a missing path", async () => {
   const result = await run(["snapshot", "--du", "--json", "--path", "/missing", snapshot]);
   assertMatches([result.code, result.json()], [1, [{ kind: "file" }, { kind: "problem" }]]);
 });

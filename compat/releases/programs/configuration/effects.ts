@@ -1,7 +1,7 @@
 /* Settings whose effect is visible only on a running server. */
 import { readdirSync } from "node:fs";
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, hasTool, release5, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, hasTool, waitUntil } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { run, serve, workDir, writeFile } from "../support/processes.ts";
 import { createCertificate, formatMonitoring, sendHttp } from "../support/servers.ts";
@@ -35,7 +35,7 @@ const client = await waitUntil("a session", () =>
 );
 
 if (hasOpenssl)
-  await release5.check("serves TLS on the secure port in server.N with ssl.server.trustStore", async () => {
+  await check("serves TLS on the secure port in server.N with ssl.server.trustStore", async () => {
     const { code, stderr } = await run([
       "shell",
       "--server",
@@ -52,7 +52,7 @@ if (hasOpenssl)
     assertMatches(code, 0, stderr);
   });
 
-await release5.check("applies an @file in SERVER_JVMFLAGS and Pulsar's exporter class", async () => {
+await check("applies an @file in SERVER_JVMFLAGS and Pulsar's exporter class", async () => {
   await client.delete(await client.create("/timed", "", { flags: CreateMode.ttl, ttlMs: 600_000 }));
   const { text } = await waitUntil("the metrics", () => sendHttp(ports.metricsPort, "/metrics"));
   assertMatches(
@@ -63,7 +63,7 @@ await release5.check("applies an @file in SERVER_JVMFLAGS and Pulsar's exporter 
   );
 });
 
-await release5.check("accepts a unit in autopurge.purgeInterval", async () => {
+await check("accepts a unit in autopurge.purgeInterval", async () => {
   const listSnapshots = () =>
     readdirSync(`${workDir}/data/version-2`).filter((name) => /^snapshot\.\w+$/.test(name));
   const [oldest] = listSnapshots();

@@ -1,5 +1,5 @@
 /* `zabra.keepConnections` and `zabra.leaderTimeoutMs`, and what members report when they lose voters. */
-import { assertMatches, release6, requireValue, waitUntil, type Json } from "../support/checks.ts";
+import { assertMatches, check, requireValue, waitUntil, type Json } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { stopAll, waitForLogEntry, workDir, writeFile } from "../support/processes.ts";
 import {
@@ -72,24 +72,21 @@ async function replaceLeader(): Promise<boolean[]> {
   return codes.map((code) => code === 0);
 }
 
-await release6.check(
-  "keeps connections through an election unless zabra.keepConnections is false",
-  async () => {
-    let isKept = await replaceLeader();
-    // A member gives up after a few seconds, which an election can exceed on a busy machine.
-    for (let retry = 0; retry < 3 && !isKept[0]; retry++) isKept = await replaceLeader();
-    assertMatches(isKept, [true, false]);
-    await waitForLogEntry(keeping, "suspending client connections");
-    assertMatches((await readMetric(keeping.metricsPort, 'election_connections{key="kept"}')) > 0, true);
-  },
-);
+await check("keeps connections through an election unless zabra.keepConnections is false", async () => {
+  let isKept = await replaceLeader();
+  // A member gives up after a few seconds, which an election can exceed on a busy machine.
+  for (let retry = 0; retry < 3 && !isKept[0]; retry++) isKept = await replaceLeader();
+  assertMatches(isKept, [true, false]);
+  await waitForLogEntry(keeping, "suspending client connections");
+  assertMatches((await readMetric(keeping.metricsPort, 'election_connections{key="kept"}')) > 0, true);
+});
 
 await stopAll([keeping, disconnecting], "SIGKILL");
 const frozen = await waitForLeader(members.slice(0, 3));
 const survivors = members.slice(0, 3).filter((member) => member !== frozen);
 process.kill(frozen.pid, "SIGSTOP");
 
-await release6.check("replaces a silent leader after zabra.leaderTimeoutMs", async () => {
+await check("replaces a silent leader after zabra.leaderTimeoutMs", async () => {
   await waitForLeader(survivors);
   assertMatches(
     survivors.some(({ log }) => log.some(({ msg }) => msg?.includes("the leader is silent"))),
@@ -102,14 +99,14 @@ await frozen.stop("SIGKILL");
 const leader = await waitForLeader(survivors);
 const follower = requireValue(survivors.find((member) => member !== leader));
 
-await release6.check("the leader warns about a missing voter", async () => {
+await check("the leader warns about a missing voter", async () => {
   await waitUntil("the warning", async () =>
     (await getHealth(leader)).warnings.some(({ code }: Json) => code === "voters_missing"),
   );
   assertMatches(await readMetric(leader.metricsPort, 'zabra_health_warning{code="voters_missing"}'), 1);
 });
 
-await release6.check("reports the disconnect of a lock holder whose lease was not renewed", async () => {
+await check("reports the disconnect of a lock holder whose lease was not renewed", async () => {
   const client = await connect(leader, 4000);
   await client.create("/lock", "", { flags: CreateMode.ephemeral });
   process.kill(follower.pid, "SIGSTOP");
@@ -129,7 +126,7 @@ await release6.check("reports the disconnect of a lock holder whose lease was no
 
 await follower.stop("SIGKILL");
 
-await release6.check("hlth and /readyz report a missing quorum without possibleDataLoss", async () => {
+await check("hlth and /readyz report a missing quorum without possibleDataLoss", async () => {
   await waitUntil("an election", async () => (await getHealth(leader)).codes.includes("no_leader"));
   const expected = { ready: false, role: "looking", possibleDataLoss: false };
   assertMatches(await getHealth(leader), expected);

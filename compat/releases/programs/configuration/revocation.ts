@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { connect } from "node:tls";
 import { findFreePorts } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, hasTool, release3, requireValue } from "../support/checks.ts";
+import { assertMatches, check, hasTool, requireValue } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { workDir, writeFile } from "../support/processes.ts";
 import { formatMonitoring, sendHttp, serveMonitored, writeServerConfig } from "../support/servers.ts";
@@ -115,7 +115,7 @@ for (const [setting, expectedReply, expectedPath] of [
   ["ssl.crl=true", "", "/list"],
   ["ssl.ocsp=true", "", "/ocsp"],
 ])
-  await release3.check(
+  await check(
     `${expectedReply === "" ? "rejects" : "accepts"} a revoked certificate with ${setting || "the defaults"}`,
     async () => {
       writeServerConfig("local", `${stores}${formatMonitoring(ports)}${setting}\n`);

@@ -1,12 +1,12 @@
 /* Where settings come from: defaults, arguments, Java options and their precedence. */
-import { assertMatches, release1, release2, requireValue, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, requireValue, waitUntil } from "../support/checks.ts";
 import { run, serve, workDir, writeFile } from "../support/processes.ts";
 import { getEffectiveConfig, writeConfigFile } from "../support/servers.ts";
 import { WireClient } from "../support/wireClient.ts";
 
 const minimalConfig = "dataDir=./data\nclientPort=2181\n";
 
-await release1.check("uses development defaults without a file", async () => {
+await check("uses development defaults without a file", async () => {
   const defaults = {
     clientPort: "2181",
     clientPortAddress: "127.0.0.1",
@@ -22,7 +22,7 @@ await release1.check("uses development defaults without a file", async () => {
   });
 });
 
-await release1.check("uses ZooKeeper's defaults with a file", async () => {
+await check("uses ZooKeeper's defaults with a file", async () => {
   const defaults = {
     tickTime: "3000",
     maxClientCnxns: "60",
@@ -35,7 +35,7 @@ await release1.check("uses ZooKeeper's defaults with a file", async () => {
   );
 });
 
-await release1.check("reads positional arguments", async () => {
+await check("reads positional arguments", async () => {
   assertMatches(await getEffectiveConfig([2182, "elsewhere", 2500, 7]), {
     clientPort: "2182",
     dataDir: "elsewhere",
@@ -44,7 +44,7 @@ await release1.check("reads positional arguments", async () => {
   });
 });
 
-await release1.check("prefers options, then zoo.cfg, -D, JVMFLAGS and SERVER_JVMFLAGS", async () => {
+await check("prefers options, then zoo.cfg, -D, JVMFLAGS and SERVER_JVMFLAGS", async () => {
   const file = writeConfigFile("rank.cfg", "dataDir=data\nclientPort=2181\nsnapCount=1001\n");
   const env = {
     SERVER_JVMFLAGS:
@@ -61,7 +61,7 @@ await release1.check("prefers options, then zoo.cfg, -D, JVMFLAGS and SERVER_JVM
   });
 });
 
-await release1.check("accepts names that appear only in ZooKeeper's documentation", async () => {
+await check("accepts names that appear only in ZooKeeper's documentation", async () => {
   const text = `dataDir=data
 clientPort=2181
 requestThrottleLimit=5
@@ -76,7 +76,7 @@ jute.maxbuffer=4000000
   assertMatches(await getEffectiveConfig([writeConfigFile("aliases.cfg", text)]), expected);
 });
 
-await release2.check("ranks JVM variables, java.env and zookeeper-env.sh", async () => {
+await check("ranks JVM variables, java.env and zookeeper-env.sh", async () => {
   writeFile(`${workDir}/ranked/zoo.cfg`, minimalConfig);
   const formatFlags = (value: string | number, ...names: string[]) =>
     names.map((name) => `-Dzookeeper.${name}=${value}`).join(" ");
@@ -110,7 +110,7 @@ export SERVER_JVMFLAGS="${formatFlags("${LIMIT}", "maxCnxns")} \\
   });
 });
 
-await release2.check("applies KAFKA_OPTS to zookeeper.properties", async () => {
+await check("applies KAFKA_OPTS to zookeeper.properties", async () => {
   writeFile(`${workDir}/kafka/zookeeper.properties`, minimalConfig);
   assertMatches(
     (
@@ -122,7 +122,7 @@ await release2.check("applies KAFKA_OPTS to zookeeper.properties", async () => {
   );
 });
 
-await release2.check("ignores an option in JAVA_TOOL_OPTIONS that would prevent startup", async () => {
+await check("ignores an option in JAVA_TOOL_OPTIONS that would prevent startup", async () => {
   writeFile(`${workDir}/shared/zoo.cfg`, minimalConfig);
   assertMatches(
     (
@@ -140,7 +140,7 @@ for (const [name, value] of [
   ["ZK_SERVER_HEAP", "512"],
   ["ZOO_HEAP_SIZE", "512"],
 ])
-  await release2.check(`limits memory with ${name}=${value}`, async () => {
+  await check(`limits memory with ${name}=${value}`, async () => {
     writeFile(`${workDir}/heap/zoo.cfg`, minimalConfig);
     const { lines } = await run(["--check-config", "heap/zoo.cfg"], { env: { [name]: value } });
     assertMatches(
@@ -150,7 +150,7 @@ for (const [name, value] of [
     );
   });
 
-await release2.check("rejects creates above -Xmx but still serves reads and deletes", async () => {
+await check("rejects creates above -Xmx but still serves reads and deletes", async () => {
   const server = await serve(["--port", 0, "--memory"], { env: { SERVER_JVMFLAGS: "-Xmx64m" } });
   const client = await WireClient.connect(server.port);
   await client.create("/big", "");

@@ -1,6 +1,6 @@
 /* The syntax and encodings of zoo.cfg, and the errors for invalid configurations. */
 import { writeFileSync } from "node:fs";
-import { assertMatches, release1, release2, release5 } from "../support/checks.ts";
+import { assertMatches, check } from "../support/checks.ts";
 import { run, serve, workDir, writeFile, type Arguments, type CommandOptions } from "../support/processes.ts";
 import { getEffectiveConfig, writeConfigFile } from "../support/servers.ts";
 import { WireClient } from "../support/wireClient.ts";
@@ -27,12 +27,12 @@ const expected = {
   "autopurge.purgeInterval": "24",
 };
 
-await release2.check("parses comments, quotes, separators, variables and `export`", async () => {
+await check("parses comments, quotes, separators, variables and `export`", async () => {
   writeFile(`${workDir}/conf/zoo.cfg`, handwritten);
   assertMatches(await getEffectiveConfig(["conf/zoo.cfg"]), expected);
 });
 
-await release2.check("expands ~ to the home directory", async () => {
+await check("expands ~ to the home directory", async () => {
   writeFile(`${workDir}/conf/home.cfg`, "dataDir=~/x\nclientPort=2181\n");
   assertMatches((await getEffectiveConfig(["conf/home.cfg"])).dataDir, `${workDir}/x`);
 });
@@ -44,7 +44,7 @@ const encodings = {
 };
 
 for (const [encoding, bytes] of Object.entries(encodings))
-  await release2.check(`reads ${encoding}`, async () => {
+  await check(`reads ${encoding}`, async () => {
     writeFileSync(`${workDir}/conf/saved.cfg`, bytes);
     assertMatches(await getEffectiveConfig(["conf/saved.cfg"]), expected);
   });
@@ -62,13 +62,13 @@ const invalidLines = {
 };
 
 for (const [line, expectedText] of Object.entries(invalidLines))
-  await release2.check(`rejects ${line.split("\n").at(-1)} and names the cause`, async () => {
+  await check(`rejects ${line.split("\n").at(-1)} and names the cause`, async () => {
     writeFile(`${workDir}/conf/invalid.cfg`, `${minimalConfig}${line}\n`);
     const { code, stderr } = await run(["--check-config", "conf/invalid.cfg"]);
     assertMatches([code, stderr.includes(expectedText)], [2, true], stderr);
   });
 
-await release2.check("finds data in a directory whose name includes the comment", async () => {
+await check("finds data in a directory whose name includes the comment", async () => {
   let server = await serve(["--port", 0, "--data-dir", "./old # note"]);
   await (await WireClient.connect(server.port)).create("/persistent", "one");
   await server.stop();
@@ -98,7 +98,7 @@ function checkRejected(
   expectedText: string,
   options?: CommandOptions,
 ): Promise<void> {
-  return release1.check(`exits with code ${code} and names ${description}`, async () => {
+  return check(`exits with code ${code} and names ${description}`, async () => {
     const { code: actual, stderr, stdout } = await run(args, options);
     assertMatches(
       { code: actual, named: stderr.includes(expectedText) },
@@ -107,15 +107,6 @@ function checkRejected(
     );
   });
 }
-
-await release1.check("accepts ssl.crl or names it in the error", async () => {
-  const { code, stderr } = await run([
-    "--check-config",
-    writeConfigFile("crl.cfg", "dataDir=data\nclientPort=2181\nssl.crl=true\n"),
-  ]);
-  // Release 1 rejected the setting as unimplemented. Later releases may accept it.
-  assertMatches(code === 0 || (code === 2 && stderr.includes("ssl.crl")), true, `${code} ${stderr}`);
-});
 
 await checkRejected(
   "an invalid value",
@@ -135,7 +126,7 @@ await checkRejected(
   { env: { ZOO_DATADIR_AUTOCREATE_DISABLE: "1" } },
 );
 
-await release5.check("rejects a misspelled security setting but not an unknown exporter", async () => {
+await check("rejects a misspelled security setting but not an unknown exporter", async () => {
   const checkConfig = (line: string) =>
     run([
       "--check-config",

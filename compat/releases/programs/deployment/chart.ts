@@ -1,9 +1,9 @@
 /* The Helm chart: accepted values, their effects, and the fields that an upgrade cannot change. */
 import { readFileSync } from "node:fs";
 import { parse, parseAllDocuments } from "yaml";
-import { assertMatches, hasTool, release4, release5, requireValue, type Json } from "../support/checks.ts";
+import { flattenGroups, readBaseline, type Reference } from "../support/baseline.ts";
+import { assertMatches, check, hasTool, requireValue, type Json } from "../support/checks.ts";
 import { checkoutDir, run, workDir, writeFile } from "../support/processes.ts";
-import { documentedReleases, flattenGroups } from "../support/storedData.ts";
 
 const chart = `${checkoutDir}/deploy/chart`;
 const defaults = parse(readFileSync(`${chart}/values.yaml`, "utf8"));
@@ -75,7 +75,7 @@ function findSchema(name: string): Json {
 }
 
 for (const [name, value] of Object.entries(values))
-  await release4.check(`accepts ${name}`, () => {
+  await check(`accepts ${name}`, () => {
     assertMatches(
       getType(name.split(".").reduce((node, key) => node?.[key], defaults)),
       getType(value),
@@ -91,7 +91,7 @@ for (const [name, value] of Object.entries(values))
     );
   });
 
-await release4.check("keeps the default volumes, replica count and cluster domain", () => {
+await check("keeps the default volumes, replica count and cluster domain", () => {
   assertMatches(defaults, {
     storage: { size: "10Gi", class: "", logSize: "10Gi", logClass: "" },
     replicas: 3,
@@ -99,18 +99,19 @@ await release4.check("keeps the default volumes, replica count and cluster domai
   });
 });
 
-for (const { release, reference } of documentedReleases)
-  await release.check("accepts the documented type or choices of every value", () => {
-    const isAccepted = (rule: Json, type: string) =>
-      rule &&
-      (type.includes("|")
-        ? type.split("|").every((item) => rule.enum?.includes(item) ?? true)
-        : [rule.type ?? type].flat().includes(type));
-    assertMatches(
-      flattenGroups(reference.chart).filter(([name, type]) => !isAccepted(findSchema(name), type)),
-      [],
-    );
-  });
+const reference: Reference = readBaseline("reference");
+
+await check("accepts the documented type or choices of every value", () => {
+  const isAccepted = (rule: Json, type: string) =>
+    rule &&
+    (type.includes("|")
+      ? type.split("|").every((item) => rule.enum?.includes(item) ?? true)
+      : [rule.type ?? type].flat().includes(type));
+  assertMatches(
+    flattenGroups(reference.chart).filter(([name, type]) => !isAccepted(findSchema(name), type)),
+    [],
+  );
+});
 
 /** Renders the chart with the named examples and any extra values. */
 async function render(names: string[], extraValues = {}): Promise<string> {
@@ -132,7 +133,7 @@ async function render(names: string[], extraValues = {}): Promise<string> {
 }
 
 if (hasTool("helm")) {
-  await release4.check("renders the storage, security, monitoring and backup values", async () => {
+  await check("renders the storage, security, monitoring and backup values", async () => {
     // These values conflict with others or disable the resources that contain them.
     const exclusive = ["tls.issuer", "metrics.enabled", "networkPolicy.enabled", "disruptionBudget.enabled"];
     const others = Object.keys(values).filter((name) => !exclusive.includes(name));
@@ -167,7 +168,7 @@ if (hasTool("helm")) {
     );
   });
 
-  await release4.check("keeps resource names and immutable fields", async () => {
+  await check("keeps resource names and immutable fields", async () => {
     const rendered = parseAllDocuments(await render(["backup.claim"])).map((item) => item.toJS());
     const resources = Object.fromEntries(
       rendered.filter(Boolean).map((item) => [`${item.kind}/${item.metadata.name}`, item]),
@@ -220,7 +221,7 @@ if (hasTool("helm")) {
     );
   });
 
-  await release5.check("renders the naming, service and pod customization values", async () => {
+  await check("renders the naming, service and pod customization values", async () => {
     const createContainers = (name: string) => [{ name, image: "busybox" }];
     const mainValues = {
       "image.registry": "custom-registry.example",

@@ -1,7 +1,7 @@
 /* The environment variables of the image's entry point, run without a container engine. */
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { assertMatches, release2, release3, requireValue, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, requireValue, waitUntil } from "../support/checks.ts";
 import { containerArguments } from "../support/containers.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import {
@@ -33,7 +33,7 @@ function prepareImage(name: string, variables: Record<string, string> = {}): Ima
   mkdirSync(env.ZOO_CONF_DIR, { recursive: true });
   const PATH = `${process.env.PATH}:${join(checkoutDir, "dist/bin")}:${workDir}`;
   return {
-    command: [join(checkoutDir, "docs/deploy/docker-entrypoint.sh")],
+    command: [join(checkoutDir, "deploy/docker-entrypoint.sh")],
     env: { ...env, ZOOCFGDIR: env.ZOO_CONF_DIR, PATH, ...variables },
   };
 }
@@ -44,7 +44,7 @@ async function readGeneratedConfig(image: Image): Promise<Record<string, string>
   return Object.fromEntries(lines.map((line) => requireValue(/^([^=]+)=(.*)$/.exec(line)).slice(1)));
 }
 
-await release2.check("generates a default zoo.cfg", async () => {
+await check("generates a default zoo.cfg", async () => {
   const image = prepareImage("plain");
   const defaults = {
     tickTime: "2000",
@@ -92,12 +92,12 @@ const config = await readGeneratedConfig(
 );
 
 for (const [name, text] of Object.entries(variables))
-  await release2.check(`applies ${name}`, () => {
+  await check(`applies ${name}`, () => {
     for (const line of text.split(" "))
       assertMatches(config[line.split("=")[0]], line.slice(line.indexOf("=") + 1), line);
   });
 
-await release2.check("applies ZOO_MY_ID and extends SERVER_JVMFLAGS", async () => {
+await check("applies ZOO_MY_ID and extends SERVER_JVMFLAGS", async () => {
   const image = prepareImage("five", { ZOO_MY_ID: "5", SERVER_JVMFLAGS: "-Xmx300m" });
   const { stdout } = await run(
     ["sh", "-c", 'echo "$SERVER_JVMFLAGS" && cat "$0"/myid', image.env.ZOO_DATA_DIR],
@@ -106,7 +106,7 @@ await release2.check("applies ZOO_MY_ID and extends SERVER_JVMFLAGS", async () =
   assertMatches(stdout, "-Dzookeeper.admin.serverAddress=0.0.0.0 -Xmx300m\n5\n");
 });
 
-await release2.check("starts a server that passes the health check", async () => {
+await check("starts a server that passes the health check", async () => {
   const lines = {
     ZOO_SERVERS: `server.1=${ports.getMemberAddress(1)}`,
     ZOO_CFG_EXTRA: `admin.serverAddress=127.0.0.1 admin.serverPort=${ports.adminPort}`,
@@ -121,7 +121,7 @@ await release2.check("starts a server that passes the health check", async () =>
   assertMatches([existsSync(`${image.env.ZOO_DATA_LOG_DIR}/version-2`), await server.stop()], [true, 0]);
 });
 
-await release3.check("passes the superuser's digest to the server, but not the password", async () => {
+await check("passes the superuser's digest to the server, but not the password", async () => {
   writeFile(`${workDir}/password`, "secret\n");
   for (const passwordEnv of [
     { ZOO_SUPER_PASSWORD: "secret" },
@@ -136,7 +136,7 @@ await release3.check("passes the superuser's digest to the server, but not the p
     writeFile(`${workDir}/image/CONF_DIR/java.env`, "");
     const { stdout } = await run(["env"], {
       env: { ...directories, ...passwordEnv },
-      command: [join(checkoutDir, "docs/deploy/docker-entrypoint.sh")],
+      command: [join(checkoutDir, "deploy/docker-entrypoint.sh")],
     });
     const flag = "-Dzookeeper.DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4=";
     assertMatches(

@@ -1,6 +1,7 @@
 /* The variables and commands with which the image replaces the official, Confluent and Bitnami images. */
 import { chmodSync, copyFileSync } from "node:fs";
-import { assertMatches, release6, requireValue, waitUntil } from "../support/checks.ts";
+import { readBaseline, type Reference } from "../support/baseline.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import {
   canIsolateImagePaths,
   containerArguments,
@@ -22,11 +23,10 @@ import {
   type Environment,
 } from "../support/processes.ts";
 import { getEffectiveConfig, getMode, sendFourLetter } from "../support/servers.ts";
-import { readReference } from "../support/storedData.ts";
 import { getErrorCode, WireClient } from "../support/wireClient.ts";
 
 const ports = await findFreePortLayout();
-const imageVariables = requireValue(readReference(release6).imageVariables);
+const { imageVariables }: Reference = readBaseline("reference");
 let containerCount = 0;
 
 /** Removes the official image's variables that would override those under test. */
@@ -96,7 +96,7 @@ function runImageCommand(
 writeFile(`${workDir}/bin/zabra`, `#!/bin/sh\nexec "${process.execPath}" "${zabraPath}" "$@"\n`);
 chmodSync(`${workDir}/bin/zabra`, 0o755);
 
-await release6.check("serves port 2181 or ZOO_PORT if ZOO_SERVERS has no client port", async () => {
+await check("serves port 2181 or ZOO_PORT if ZOO_SERVERS has no client port", async () => {
   const ZOO_SERVERS = "server.1=one:2888:3888 server.2=two:2888:3888";
   assertMatches(await readGeneratedConfig(prepare({ ZOO_SERVERS })), { clientPort: "2181" });
   assertMatches(await readGeneratedConfig(prepare({ ZOO_SERVERS, ZOO_PORT: "2182" })), {
@@ -104,7 +104,7 @@ await release6.check("serves port 2181 or ZOO_PORT if ZOO_SERVERS has no client 
   });
 });
 
-await release6.check("enables the four-letter commands of health checks by default", async () => {
+await check("enables the four-letter commands of health checks by default", async () => {
   const { command = [], env = {} } = prepare({});
   const config = await getEffectiveConfig([`${env.ZOO_CONF_DIR}/zoo.cfg`], {
     command: [...command, process.execPath, zabraPath],
@@ -125,12 +125,12 @@ const official = prepare({
 const { clientPort } = ports.getMember(1);
 const server = await serve(containerArguments, official);
 
-await release6.check("enables only srvr and ruok if the AdminServer is disabled", async () => {
+await check("enables only srvr and ruok if the AdminServer is disabled", async () => {
   assertMatches(await sendFourLetter(clientPort, "ruok"), "imok");
   assertMatches((await sendFourLetter(clientPort, "stat")).includes("not in the whitelist"), true);
 });
 
-await release6.check("runs the health checks of Confluent's and Bitnami's images", async () => {
+await check("runs the health checks of Confluent's and Bitnami's images", async () => {
   const address = `127.0.0.1:${clientPort}`;
   assertMatches(await runImageCommand("cub", ["zk-ready", address, 30], official), { code: 0 });
   assertMatches(await runImageCommand("healthcheck.sh", [], official), { code: 0 });
@@ -141,13 +141,13 @@ await release6.check("runs the health checks of Confluent's and Bitnami's images
 });
 
 async function checkConfluentVariables(): Promise<void> {
-  await release6.check("applies every documented variable of Confluent's image", () =>
+  await check("applies every documented variable of Confluent's image", () =>
     assertTranslated(imageVariables.Confluent, (variables) =>
       prepareConfluent({ ZOOKEEPER_CLIENT_PORT: "2181", ...variables }),
     ),
   );
 
-  await release6.check("reads Confluent's server ID, member list, groups and weights", async () => {
+  await check("reads Confluent's server ID, member list, groups and weights", async () => {
     const container = prepareConfluent({
       ZOOKEEPER_CLIENT_PORT: "2181",
       ZOOKEEPER_SERVER_ID: "2",
@@ -166,7 +166,7 @@ async function checkConfluentVariables(): Promise<void> {
     assertMatches(await readMyid(container, "/var/lib/zookeeper/data"), "2");
   });
 
-  await release6.check("applies KAFKA_OPTS and ZOOKEEPER_LOG4J_ROOT_LOGLEVEL", async () => {
+  await check("applies KAFKA_OPTS and ZOOKEEPER_LOG4J_ROOT_LOGLEVEL", async () => {
     const container = prepareConfluent({
       ZOOKEEPER_CLIENT_PORT: String(ports.clientPort),
       ZOOKEEPER_ADMIN_ENABLE_SERVER: "false",
@@ -194,12 +194,12 @@ async function checkBitnamiVariables(): Promise<void> {
   const { ZOO_PORT_NUMBER, ...otherVariables } = imageVariables.Bitnami;
 
   // The plaintext port is checked without TLS, so that a TLS-only server remains possible.
-  await release6.check("applies every documented variable of Bitnami's image", async () => {
+  await check("applies every documented variable of Bitnami's image", async () => {
     await assertTranslated({ ZOO_PORT_NUMBER }, prepare);
     await assertTranslated(otherVariables, (variables) => prepare({ ...features, ...variables }));
   });
 
-  await release6.check("reads Bitnami's server ID, member list, ZOO_CFG_* and *_FILE", async () => {
+  await check("reads Bitnami's server ID, member list, ZOO_CFG_* and *_FILE", async () => {
     writeFile(`${workDir}/snapCount`, "1234\n");
     const container = prepare({
       ZOO_SERVER_ID: "5",
@@ -216,7 +216,7 @@ async function checkBitnamiVariables(): Promise<void> {
     assertMatches(await readMyid(container), "5");
   });
 
-  await release6.check("ZOO_ENABLE_AUTH admits ZOO_CLIENT_USER, and rejects anonymous clients", async () => {
+  await check("ZOO_ENABLE_AUTH admits ZOO_CLIENT_USER, and rejects anonymous clients", async () => {
     const container = prepare({
       ZOO_ENABLE_AUTH: "yes",
       ZOO_SERVER_USERS: "ann,bob",
@@ -242,7 +242,7 @@ async function checkBitnamiVariables(): Promise<void> {
     }
   });
 
-  await release6.check("exits if ALLOW_ANONYMOUS_LOGIN=no lacks authentication", async () =>
+  await check("exits if ALLOW_ANONYMOUS_LOGIN=no lacks authentication", async () =>
     assertMatches(await run(["true"], prepare({ ALLOW_ANONYMOUS_LOGIN: "no" })), { code: 2 }),
   );
 }

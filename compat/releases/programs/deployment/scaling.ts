@@ -1,5 +1,5 @@
 /* Scaling an ensemble of containers, starting from stored volumes and from empty ones. */
-import { assertMatches, release4, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { containerArguments, prepareContainer, startContainer } from "../support/containers.ts";
 import { reserveStoredPorts } from "../support/ports.ts";
 import { run, stopAll, workDir, writeFile } from "../support/processes.ts";
@@ -41,11 +41,11 @@ const containers = await Promise.all(
   ),
 );
 
-await release4.check("starts on volumes that were scaled from two members to three", async () => {
+await check("starts on volumes that were scaled from two members to three", async () => {
   await Promise.all([1, 2, 3].map((id) => assertTree(getClientPort(id), scaled.tree)));
 });
 
-await release4.check("removes a member when ZABRA_REPLICAS_FILE decreases", async () => {
+await check("removes a member when ZABRA_REPLICAS_FILE decreases", async () => {
   writeFile(replicasEnv.ZABRA_REPLICAS_FILE, "2\n");
   await waitForVoters(getClientPort(1), [1, 2]);
   assertMatches(await containers[2].stop(), 0);
@@ -53,7 +53,7 @@ await release4.check("removes a member when ZABRA_REPLICAS_FILE decreases", asyn
 
 await stopAll(containers, "SIGKILL");
 
-await release4.check("bootstraps and grows with {ordinal} in ZABRA_MEMBER_ADDRESS", async () => {
+await check("bootstraps and grows with {ordinal} in ZABRA_MEMBER_ADDRESS", async () => {
   const variables = {
     ZOO_SERVERS: `server.1=${ports.getMemberAddress(0)}`,
     ZABRA_MEMBER_ADDRESS: ports.getMemberAddress("{ordinal}"),
@@ -68,7 +68,7 @@ await release4.check("bootstraps and grows with {ordinal} in ZABRA_MEMBER_ADDRES
   await stopAll([first, second], "SIGKILL");
 });
 
-await release4.check("rejects ZABRA_STATEFULSET combined with ZABRA_REPLICAS_FILE", async () => {
+await check("rejects ZABRA_STATEFULSET combined with ZABRA_REPLICAS_FILE", async () => {
   const variables = {
     ZOO_SERVERS: `server.1=${ports.getMemberAddress(1)}`,
     ZABRA_MEMBER_ADDRESS: ports.getMemberAddress("{id}"),

@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, release2, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import {
   checkoutDir,
   run,
@@ -43,7 +43,7 @@ async function runZkServer(
   return [code, `${stdout}${stderr}`.includes(text) || `${stdout}${stderr}`];
 }
 
-await release2.check("zkServer.sh starts, queries, restarts and stops a server", async () => {
+await check("zkServer.sh starts, queries, restarts and stops a server", async () => {
   writeFile(
     `${installDir}/conf/java.env`,
     'export SERVER_JVMFLAGS="-Dzookeeper.4lw.commands.whitelist=$(echo ruok),srvr"\n',
@@ -72,7 +72,7 @@ await release2.check("zkServer.sh starts, queries, restarts and stops a server",
   );
 });
 
-await release2.check("zkServer.sh supports version, print-cmd and start-foreground", async () => {
+await check("zkServer.sh supports version, print-cmd and start-foreground", async () => {
   assertMatches(
     (await runScript("zkServer.sh", ["version"])).stdout.includes((await run(["--version"])).stdout.trim()),
     true,
@@ -105,7 +105,7 @@ await release2.check("zkServer.sh supports version, print-cmd and start-foregrou
   assertMatches(await server.stop(), 0, "the exit code");
 });
 
-await release2.check("zkServer.sh start exits with code 1 if the server fails", async () => {
+await check("zkServer.sh start exits with code 1 if the server fails", async () => {
   writeFile(`${workDir}/bad/zoo.cfg`, `dataDir=${workDir}/bad/data\nclientPort=0\ntickTime=soon\n`);
   const env = { ZOOCFGDIR: `${workDir}/bad`, ZOOPIDFILE: `${workDir}/bad/pid` };
   assertMatches(await runZkServer(["start"], "FAILED TO START", env), [1, true]);
@@ -116,7 +116,7 @@ await release2.check("zkServer.sh start exits with code 1 if the server fails", 
   );
 });
 
-await release2.check("zkServer-initialize.sh prepares a start with db.autocreate=false", async () => {
+await check("zkServer-initialize.sh prepares a start with db.autocreate=false", async () => {
   const file = `${workDir}/new/zoo.cfg`;
   writeFile(
     file,
@@ -148,14 +148,14 @@ ${commonSettings}`,
   );
 });
 
-await release2.check("zkCleanup.sh purges old snapshots", async () => {
+await check("zkCleanup.sh purges old snapshots", async () => {
   const snapshot = readFileSync(`${installDir}/data/version-2/snapshot.0`);
   for (let i = 1; i <= 5; i++) writeFile(`${installDir}/data/version-2/snapshot.${i}`, snapshot);
   const { code, lines } = await runScript("zkCleanup.sh", ["-n", 3]);
   assertMatches([code, lines.length > 0, (await runScript("zkCleanup.sh")).code], [0, true, 1]);
 });
 
-await release2.check("notifies systemd when the server is ready", async () => {
+await check("notifies systemd when the server is ready", async () => {
   writeFile(
     `${workDir}/systemd/systemd-notify`,
     `#!/bin/sh\necho "$NOTIFY_SOCKET $*" >"${workDir}/notification"\n`,

@@ -1,6 +1,6 @@
 /* The AdminServer and the metrics port: routes, commands, authentication, status codes and settings. */
 import { readFileSync } from "node:fs";
-import { assertMatches, release2, requireValue, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, requireValue, waitUntil } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { run, serve, waitForLogEntry, workDir, writeFile, type ServerProcess } from "../support/processes.ts";
 import {
@@ -29,7 +29,7 @@ function post(path: string, options?: HttpOptions): Promise<HttpResponse> {
   return get(path, { method: "POST", credentials: superCredentials, ...options });
 }
 
-await release2.check("/readyz and /livez respond with text or JSON", async () => {
+await check("/readyz and /livez respond with text or JSON", async () => {
   const identity = {
     reasons: [],
     codes: [],
@@ -83,7 +83,7 @@ const aliasesByCommand = {
   zabstate: "",
 };
 
-await release2.check("/commands links to every command", async () => {
+await check("/commands links to every command", async () => {
   const { text } = await get("/commands");
   const commands = [
     ...Object.keys(aliasesByCommand),
@@ -96,14 +96,14 @@ await release2.check("/commands links to every command", async () => {
 });
 
 for (const [name, aliases] of Object.entries(aliasesByCommand))
-  await release2.check(`serves the ${name} command and its aliases`, async () => {
+  await check(`serves the ${name} command and its aliases`, async () => {
     for (const item of [name, ...aliases.split(" ").filter(Boolean)]) {
       const { status, json } = await get(`/commands/${item}`);
       assertMatches([status, json.command], [200, name], item);
     }
   });
 
-await release2.check("set_trace_mask requires the traceMask parameter", async () => {
+await check("set_trace_mask requires the traceMask parameter", async () => {
   assertMatches((await get("/commands/set_trace_mask?traceMask=130")).json, {
     tracemask: 130,
     command: "set_trace_mask",
@@ -113,7 +113,7 @@ await release2.check("set_trace_mask requires the traceMask parameter", async ()
   assertMatches(typeof (await get("/commands/stmk")).json.error, "string");
 });
 
-await release2.check("log_level reads and changes the log level", async () => {
+await check("log_level reads and changes the log level", async () => {
   assertMatches((await get("/commands/log_level")).json, { level: "info", error: null });
   const { status, json } = await post("/commands/log_level?level=debug");
   assertMatches([status, json], [200, { level: "debug", error: null }]);
@@ -126,7 +126,7 @@ await release2.check("log_level reads and changes the log level", async () => {
   );
 });
 
-await release2.check("rejects missing credentials, wrong methods and unknown commands", async () => {
+await check("rejects missing credentials, wrong methods and unknown commands", async () => {
   for (const name of ["snapshot", "restore", "shed_connections", "log_level?level=info"]) {
     const method = name === "snapshot" ? "GET" : "POST";
     assertMatches((await get(`/commands/${name}`, { method })).status, 401, name);
@@ -152,14 +152,14 @@ await release2.check("rejects missing credentials, wrong methods and unknown com
   assertMatches((await get("/nonsense")).status, 404);
 });
 
-await release2.check("authenticates by IP address", async () => {
+await check("authenticates by IP address", async () => {
   assertMatches(
     (await get("/commands/snapshot?streaming=false", { headers: { authorization: "ip" } })).status,
     200,
   );
 });
 
-await release2.check("snapshot returns the file, or only headers with streaming=false", async () => {
+await check("snapshot returns the file, or only headers with streaming=false", async () => {
   await client.create("/a", "one");
   const { status, headers, bytes } = await get("/commands/snapshot", { credentials: superCredentials });
   assertMatches(
@@ -176,7 +176,7 @@ await release2.check("snapshot returns the file, or only headers with streaming=
   assertMatches((await run(["snapshot", "backup"])).code, 0, "the exit code of `zabra snapshot backup`");
 });
 
-await release2.check("shed_connections disconnects clients but keeps their sessions", async () => {
+await check("shed_connections disconnects clients but keeps their sessions", async () => {
   for (const body of ["", "{", "{}", '{"percentage": 101}'])
     assertMatches((await post("/commands/shed", { body })).status, 400, body);
   const { json } = await post("/commands/shed_connections", { body: '{"percentage": 100}' });
@@ -185,7 +185,7 @@ await release2.check("shed_connections disconnects clients but keeps their sessi
   assertMatches(await client.getText("/a"), "one");
 });
 
-await release2.check("restore accepts a snapshot and rejects other data", async () => {
+await check("restore accepts a snapshot and rejects other data", async () => {
   assertMatches((await post("/commands/restore", { body: "no snapshot" })).status, 400);
   await client.create("/b", "");
   const { status, json } = await post("/commands/rest", { body: readFileSync(`${workDir}/backup`) });
@@ -193,7 +193,7 @@ await release2.check("restore accepts a snapshot and rejects other data", async 
   assertMatches((await (await WireClient.connect(server.port)).children("/")).join(), "a,zookeeper");
 });
 
-await release2.check("/metrics uses version 0.0.4 of the text format", async () => {
+await check("/metrics uses version 0.0.4 of the text format", async () => {
   const { status, headers } = await sendHttp(ports.metricsPort, "/metrics");
   assertMatches([status, headers.get("content-type")], [200, "text/plain; version=0.0.4; charset=utf-8"]);
 });
@@ -209,7 +209,7 @@ async function getRole(): Promise<string | undefined> {
   return /^zabra_role\{role="(.*)"\} 1/m.exec((await sendHttp(ports.metricsPort, "/metrics")).text)?.[1];
 }
 
-await release2.check("reports a member without a leader as live but not ready", async () => {
+await check("reports a member without a leader as live but not ready", async () => {
   await waitUntil("the AdminServer", () => sendHttp(ports.adminPort, "/livez"));
   await waitUntil("no_leader", async () =>
     (await sendHttp(ports.adminPort, "/readyz?format=json")).json.codes.includes("no_leader"),
@@ -241,7 +241,7 @@ await release2.check("reports a member without a leader as live but not ready", 
 await server.stop();
 server = await serve(["zoo.cfg", "-Dreadonlymode.enabled=true"], { cwd: `${workDir}/leaderless` });
 
-await release2.check("reports read-only mode in /readyz, the metrics and the log", async () => {
+await check("reports read-only mode in /readyz, the metrics and the log", async () => {
   await waitUntil("read-only mode", async () => (await getRole()) === "read-only");
   await waitForLogEntry(server, "no leader is to be found: only reads are served");
   const { json } = await sendHttp(ports.adminPort, "/readyz?format=json");
@@ -250,7 +250,7 @@ await release2.check("reports read-only mode in /readyz, the metrics and the log
 
 await server.stop();
 
-await release2.check("applies the settings that move or disable commands and metrics", async () => {
+await check("applies the settings that move or disable commands and metrics", async () => {
   writeServerConfig(
     "keys",
     `${formatMonitoring(ports)}admin.commandURL=/ask
@@ -273,7 +273,7 @@ metricsProvider.exportJvmInfo=false
   await server.stop();
 });
 
-await release2.check("rate-limits snapshots and restores", async () => {
+await check("rate-limits snapshots and restores", async () => {
   writeServerConfig("limited", `${formatMonitoring(ports).replace("InMS=0", "InMS=100000000")}`);
   const server = await serveMonitored(`${workDir}/limited`, ports);
   const { bytes } = await get("/commands/snapshot", { credentials: superCredentials });
@@ -289,7 +289,7 @@ await release2.check("rate-limits snapshots and restores", async () => {
   await server.stop();
 });
 
-await release2.check("serves clients if the AdminServer is disabled or its port is in use", async () => {
+await check("serves clients if the AdminServer is disabled or its port is in use", async () => {
   writeServerConfig("first", `admin.serverPort=${ports.adminPort}\n`);
   writeServerConfig("second", `admin.serverPort=${ports.adminPort}\nadmin.enableServer=false\n`);
   const disabled = await serve(["zoo.cfg"], { cwd: `${workDir}/second` });
@@ -305,7 +305,7 @@ await release2.check("serves clients if the AdminServer is disabled or its port 
   await Promise.all([first.stop(), second.stop()]);
 });
 
-await release2.check("uses the last X-Forwarded-For address with usexforwardedfor", async () => {
+await check("uses the last X-Forwarded-For address with usexforwardedfor", async () => {
   writeServerConfig("proxy", `${formatMonitoring(ports)}IPAuthenticationProvider.usexforwardedfor=true\n`);
   const server = await serveMonitored(`${workDir}/proxy`, ports);
   await (await WireClient.connect(server.port)).setAcl("/", [{ perms: 31, scheme: "ip", id: "10.0.0.7" }]);
@@ -321,7 +321,7 @@ await release2.check("uses the last X-Forwarded-For address with usexforwardedfo
   await server.stop();
 });
 
-await release2.check("enables the AdminServer without a file if admin.serverPort is set", async () => {
+await check("enables the AdminServer without a file if admin.serverPort is set", async () => {
   const server = await serve(["--port", 0, "--memory", `-Dzookeeper.admin.serverPort=${ports.adminPort}`]);
   await waitUntil(
     "the AdminServer",

@@ -3,7 +3,7 @@ import { request } from "node:http";
 import { fileURLToPath } from "node:url";
 import { connect } from "zabra/client";
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, release3, release4, requireValue, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, requireValue, waitUntil } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { run, serve, workDir } from "../support/processes.ts";
 import { formatMonitoring, sendHttp, serveMonitored, writeServerConfig } from "../support/servers.ts";
@@ -50,7 +50,7 @@ zabra.consoles=http://127.0.0.1:${firstPeerPort},http://127.0.0.1:${secondPeerPo
 );
 const server = await serveMonitored(`${workDir}/console`, ports);
 
-await release3.check("serves the page, and /client.js to any origin", async () => {
+await check("serves the page, and /client.js to any origin", async () => {
   const [page, script] = [
     await sendHttp(ports.adminPort, "/"),
     await sendHttp(ports.adminPort, "/client.js"),
@@ -66,7 +66,7 @@ await release3.check("serves the page, and /client.js to any origin", async () =
   );
 });
 
-await release3.check("accepts /client.js and raw protocol frames at /zk", async () => {
+await check("accepts /client.js and raw protocol frames at /zk", async () => {
   const flags = typeof WebSocket === "undefined" ? ["--experimental-websocket"] : [];
   const command = [
     process.execPath,
@@ -80,7 +80,7 @@ await release3.check("accepts /client.js and raw protocol frames at /zk", async 
   await client.close();
 });
 
-await release3.check("accepts only local origins and admin.hostNames at /zk", async () => {
+await check("accepts only local origins and admin.hostNames at /zk", async () => {
   const origins = [
     {},
     { origin: "http://localhost:3000" },
@@ -92,7 +92,7 @@ await release3.check("accepts only local origins and admin.hostNames at /zk", as
 
 await server.stop();
 
-await release3.check("is disabled by default with a zoo.cfg", async () => {
+await check("is disabled by default with a zoo.cfg", async () => {
   writeConfig("plain", "");
   const server = await serveMonitored(`${workDir}/plain`, ports);
   assertMatches(
@@ -102,7 +102,7 @@ await release3.check("is disabled by default with a zoo.cfg", async () => {
   await server.stop();
 });
 
-await release3.check("is enabled and logs its URL without a zoo.cfg", async () => {
+await check("is enabled and logs its URL without a zoo.cfg", async () => {
   const server = await serve(["--port", 0, "--memory", `-Dzookeeper.admin.serverPort=${ports.adminPort}`]);
   await waitUntil("the console URL in the log", () =>
     server.log.some(({ msg }) => msg?.includes(`console: http://127.0.0.1:${ports.adminPort}/`)),
@@ -111,7 +111,7 @@ await release3.check("is enabled and logs its URL without a zoo.cfg", async () =
   await server.stop();
 });
 
-await release4.check("zabra.console=read rejects writes only over WebSocket", async () => {
+await check("zabra.console=read rejects writes only over WebSocket", async () => {
   writeConfig("read-only", "zabra.console=read\n");
   const server = await serveMonitored(`${workDir}/read-only`, ports);
   const client = await WireClient.connect(server.port);

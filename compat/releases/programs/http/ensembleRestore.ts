@@ -1,5 +1,5 @@
 /* Restoring an ensemble through the AdminServer of any member. */
-import { assertMatches, release3, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { stopAll, workDir, writeFile } from "../support/processes.ts";
 import {
@@ -64,12 +64,12 @@ const client = await WireClient.connect(follower.port);
 await client.create("/later", "");
 await client.close();
 
-await release3.check("a follower responds with 202 and ignores a plain restore", async () => {
+await check("a follower responds with 202 and ignores a plain restore", async () => {
   const { status, json } = await restore(follower, bytes);
   assertMatches([status, typeof json.error, await hasZnode(follower, "later")], [202, "string", true]);
 });
 
-await release3.check("ensemble=true restores all members exactly once", async () => {
+await check("ensemble=true restores all members exactly once", async () => {
   const { status, json, text } = await restore(follower, bytes, "?ensemble=true");
   assertMatches([status, typeof json?.last_zxid, json?.error], [200, "number", null], text);
   await waitUntilReady();

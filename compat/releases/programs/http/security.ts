@@ -2,7 +2,7 @@
 import { appendFileSync } from "node:fs";
 import { request, type OutgoingHttpHeaders } from "node:http";
 import { request as requestHttps, type RequestOptions } from "node:https";
-import { assertMatches, hasTool, release2, release3, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, hasTool, waitUntil } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { serve, workDir } from "../support/processes.ts";
 import {
@@ -37,7 +37,7 @@ for (const [settings, statuses] of [
   ["", [200, 403, 403]],
   ["admin.openToAnyone=true\nadmin.hostNames=zookeeper.example\n", [200, 200, 200]],
 ] as const)
-  await release3.check(
+  await check(
     `${settings === "" ? "rejects proxied changes by default" : "accepts proxied changes when configured"}`,
     async () => {
       appendFileSync(`${workDir}/standalone/zoo.cfg`, settings);
@@ -75,7 +75,7 @@ if (hasTool("openssl")) {
     ],
     ["admin.forceHttps and admin.needClientAuth", "admin.forceHttps=true\nadmin.needClientAuth=true", 0, 0],
   ] as const)
-    await release2.check(`serves HTTPS with ${name}`, async () => {
+    await check(`serves HTTPS with ${name}`, async () => {
       const monitoring = formatMonitoring(ports).replace("httpPort", "httpsPort");
       writeServerConfig(
         "tls",

@@ -9,7 +9,7 @@ import {
   startServer,
   startTestServer,
   type AclEntry,
-  type AclForm,
+  type AclSpec,
   type ClientSessionInfo,
   type ConnectOptions,
   type CreateModeName,
@@ -18,18 +18,18 @@ import {
   type DeleteOptions,
   type EnsembleConfig,
   type FollowOptions,
-  type Found,
+  type ZnodeData,
   type HeldLock,
   type LockOptions,
   type MultiOp,
   type MultiResult,
   type ReadOp,
   type ReadResult,
-  type ReconfigureForm,
+  type ReconfigureOptions,
   type RequestOptions,
   type SessionEnd,
   type SessionState,
-  type TlsForm,
+  type TlsOptions,
   type VersionOptions,
   type Watch,
   type WatchEvent,
@@ -37,15 +37,7 @@ import {
   type ZooKeeper,
 } from "zabra";
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import {
-  assertMatches,
-  getRejection,
-  hasTool,
-  release3,
-  release5,
-  requireValue,
-  waitUntil,
-} from "../support/checks.ts";
+import { assertMatches, check, getRejection, hasTool, requireValue, waitUntil } from "../support/checks.ts";
 import { workDir } from "../support/processes.ts";
 import { createCertificate } from "../support/servers.ts";
 
@@ -91,7 +83,7 @@ const codes = {
 } as const;
 
 for (const [name, code] of Object.entries(codes) as [keyof typeof codes, number][])
-  await release3.check(`exports ${name}`, () => {
+  await check(`exports ${name}`, () => {
     const error: zabra.ZooKeeperError = new zabra[name]("/a");
     assertMatches(
       [error instanceof zabra.ZooKeeperError, error instanceof Error, error.code, error.path, error.name],
@@ -102,7 +94,7 @@ for (const [name, code] of Object.entries(codes) as [keyof typeof codes, number]
 const server = await startTestServer({ config: { extendedTypesEnabled: true } });
 const zk: ZooKeeper = await connect(server.connectString);
 
-await release3.check("exposes the session's ID, password, state and timeout", () => {
+await check("exposes the session's ID, password, state and timeout", () => {
   const session: ClientSessionInfo = zk.session;
   const state: SessionState = session.state;
   assertMatches(
@@ -111,7 +103,7 @@ await release3.check("exposes the session's ID, password, state and timeout", ()
   );
 });
 
-await release3.check("creates, reads, updates, lists and deletes znodes", async () => {
+await check("creates, reads, updates, lists and deletes znodes", async () => {
   const bytes: Data = Uint8Array.of(0, 255);
   assertMatches(
     [
@@ -152,7 +144,7 @@ await release3.check("creates, reads, updates, lists and deletes znodes", async 
   assertMatches(await zk.exists("/app"), null);
 });
 
-await release3.check("rejects a failed request with its error class, code and path", async () => {
+await check("rejects a failed request with its error class, code and path", async () => {
   await zk.create("/full/child", "", { parents: true });
   const errors = [
     zk.get("/nothing"),
@@ -168,7 +160,7 @@ await release3.check("rejects a failed request with its error class, code and pa
   assertMatches(await errors[0], { code: -101, path: "/nothing" });
 });
 
-await release3.check("supports every create mode and ttlMs", async () => {
+await check("supports every create mode and ttlMs", async () => {
   const modes: CreateModeName[] = [
     "persistent",
     "persistent-sequential",
@@ -197,7 +189,7 @@ await release3.check("supports every create mode and ttlMs", async () => {
   );
 });
 
-await release3.check("applies multi atomically and returns errors from multiRead", async () => {
+await check("applies multi atomically and returns errors from multiRead", async () => {
   const ops: MultiOp[] = [
     { create: "/m", data: "x" },
     { check: "/m", version: 0 },
@@ -226,7 +218,7 @@ await release3.check("applies multi atomically and returns errors from multiRead
   assertMatches(missing?.error instanceof zabra.NoNodeError, true, "the error");
 });
 
-await release3.check("supports ACL presets, ACL entries, addAuth and whoAmI", async () => {
+await check("supports ACL presets, ACL entries, addAuth and whoAmI", async () => {
   await zk.addAuth("digest", "bob:secret");
   assertMatches(
     (await zk.whoAmI()).some(({ scheme, id }) => scheme === "digest" && id === "bob"),
@@ -234,7 +226,7 @@ await release3.check("supports ACL presets, ACL entries, addAuth and whoAmI", as
     "whoAmI",
   );
   const entries: AclEntry[] = [{ scheme: "world", id: "anyone", perms: "cr" }];
-  const aclSpecs: AclForm[] = ["open", "read", "creator", entries];
+  const aclSpecs: AclSpec[] = ["open", "read", "creator", entries];
   const result: string[] = [];
   for (const [i, acl] of aclSpecs.entries()) {
     await zk.create(`/acl${i}`, "", { acl });
@@ -248,7 +240,7 @@ await release3.check("supports ACL presets, ACL entries, addAuth and whoAmI", as
   assertMatches((await zk.setAcl("/acl0", "read", { version: 0 })).aversion, 1);
 });
 
-await release3.check("rejects an aborted request with the signal's reason", async () => {
+await check("rejects an aborted request with the signal's reason", async () => {
   const fault = await server.fault({ do: "delay", ms: 60_000, on: { op: "get" } });
   const controller = new AbortController();
   const options: RequestOptions = { signal: controller.signal };
@@ -258,7 +250,7 @@ await release3.check("rejects an aborted request with the signal's reason", asyn
   await fault.lift();
 });
 
-await release3.check("fails a write but retries a read when the reply is lost", async () => {
+await check("fails a write but retries a read when the reply is lost", async () => {
   const { id } = zk.session;
   await server.fault({ do: "lose-reply", on: { op: "create", path: "/lost" } });
   assertMatches(await getRejection(zk.create("/lost")), { name: "ConnectionLossError", path: "/lost" });
@@ -266,7 +258,7 @@ await release3.check("fails a write but retries a read when the reply is lost", 
   assertMatches([(await zk.exists("/lost")) === null, zk.session.id === id], [false, true]);
 });
 
-await release3.check("rejects requests after the session expires", async () => {
+await check("rejects requests after the session expires", async () => {
   const client = await connect(server.connectString, { sessionTimeoutMs: 5000 });
   assertMatches(client.session.timeoutMs, 5000);
   const watch = client.watch("/");
@@ -282,7 +274,7 @@ await release3.check("rejects requests after the session expires", async () => {
   );
 });
 
-await release3.check("closes the session with `await using` or close()", async () => {
+await check("closes the session with `await using` or close()", async () => {
   const client = await connect(server.connectString);
   {
     await using disposable = client;
@@ -292,7 +284,7 @@ await release3.check("closes the session with `await using` or close()", async (
   assertMatches([(await client.closed).reason, await zk.exists("/own")], ["closed", null]);
 });
 
-await release3.check("fails to connect on invalid input, an abort or an unreachable server", async () => {
+await check("fails to connect on invalid input, an abort or an unreachable server", async () => {
   assertMatches(
     [
       (await getRejection(connect("a b"))) instanceof TypeError,
@@ -310,9 +302,9 @@ await release3.check("fails to connect on invalid input, an abort or an unreacha
   );
 });
 
-const tls: TlsForm | undefined = hasTool("openssl") ? createTlsOptions() : undefined;
+const tls: TlsOptions | undefined = hasTool("openssl") ? createTlsOptions() : undefined;
 
-function createTlsOptions(): TlsForm {
+function createTlsOptions(): TlsOptions {
   const { key, cert } = createCertificate("localhost", "DNS:localhost,IP:127.0.0.1");
   return { ca: cert, cert, key: Buffer.from(key) };
 }
@@ -341,14 +333,14 @@ const connectionCases: [string, string, ConnectOptions, string][] = [
 if (tls) connectionCases.push(["tls", `127.0.0.1:${embedded.securePort}`, { tls }, "x509:CN=localhost"]);
 
 for (const [name, address, options, identity] of connectionCases)
-  await release3.check(`connects with ${name}`, async () => {
+  await check(`connects with ${name}`, async () => {
     const client = await connect(address, options);
     const identities = (await client.whoAmI()).map(({ scheme, id }) => `${scheme}:${id}`);
     await client.close();
     assertMatches(identities.includes(identity), true, identities.join());
   });
 
-await release3.check("uses the path in the connect string as a chroot", async () => {
+await check("uses the path in the connect string as a chroot", async () => {
   for (const address of [`${embedded.connectString}/app`, `${webSocketUrl}/app`]) {
     const client = await connect(address);
     await client.create("/a", "", { parents: true });
@@ -361,7 +353,7 @@ await release3.check("uses the path in the connect string as a chroot", async ()
   }
 });
 
-await release3.check("rejects a wrong password with AuthFailedError", async () => {
+await check("rejects a wrong password with AuthFailedError", async () => {
   assertMatches(
     await getRejection(connect(embedded.connectString, { sasl: { username: "ann", password: "wrong" } })),
     { name: "AuthFailedError" },
@@ -381,7 +373,7 @@ async function readEvents(watch: Watch, count: number): Promise<string[]> {
   return result;
 }
 
-await release3.check("watches a znode or a subtree across a reconnect", async () => {
+await check("watches a znode or a subtree across a reconnect", async () => {
   const recursive: WatchOptions = { recursive: true };
   const [single, subtree] = [zk.watch("/jobs"), zk.watch("/jobs", recursive)];
   await zk.create("/jobs");
@@ -401,7 +393,7 @@ await release3.check("watches a znode or a subtree across a reconnect", async ()
   for await (const { path } of subtree) if (path.startsWith("/jobs")) break;
 });
 
-await release3.check("grants a lock to one holder at a time", async () => {
+await check("grants a lock to one holder at a time", async () => {
   const options: LockOptions = { data: "first" };
   const first: HeldLock = await lock(zk, "/locks/job", options);
   assertMatches(
@@ -424,12 +416,12 @@ await release3.check("grants a lock to one holder at a time", async () => {
   await waitUntil("the lost signal", () => second.lost.aborted);
 });
 
-await release3.check("follows a znode until the signal aborts", async () => {
+await check("follows a znode until the signal aborts", async () => {
   const controller = new AbortController();
   const options: FollowOptions = { signal: controller.signal };
   const updates: (string | null)[] = [];
   for await (const result of follow(zk, "/config", options)) {
-    const znode: Found | null = result;
+    const znode: ZnodeData | null = result;
     updates.push(znode && `${znode.path} ${decodeText(znode.data)} ${znode.stat.version}`);
     if (updates.length === 1) await zk.create("/config", "on");
     else if (updates.length === 2) await zk.set("/config", "off");
@@ -438,7 +430,7 @@ await release3.check("follows a znode until the signal aborts", async () => {
   assertMatches(updates, [null, "/config on 0", "/config off 1"]);
 });
 
-await release3.check("reports the elected leader through followLeader", async () => {
+await check("reports the elected leader through followLeader", async () => {
   const leader = await elect(zk, "/leader", { data: "me" });
   for await (const result of followLeader(zk, "/leader")) {
     assertMatches([result?.path, decodeText(result?.data)], [leader.path, "me"]);
@@ -465,7 +457,7 @@ const ensemble = await startTestServer({ servers: 3, config });
 const leader = requireValue(ensemble.servers.find(({ isLeader }) => isLeader));
 const follower = requireValue(ensemble.servers.find(({ isLeader }) => !isLeader));
 
-await release3.check("reads from a partitioned server with readOnly", async () => {
+await check("reads from a partitioned server with readOnly", async () => {
   await follower.isolate();
   const client = await connect(follower.connectString, { readOnly: true, sessionTimeoutMs: 30_000 });
   assertMatches(
@@ -476,11 +468,11 @@ await release3.check("reads from a partitioned server with readOnly", async () =
   await follower.rejoin();
 });
 
-await release3.check("reads and changes the ensemble configuration", async () => {
+await check("reads and changes the ensemble configuration", async () => {
   const client = await connect(leader.connectString);
   const { servers, version }: EnsembleConfig = await client.getConfig();
   assertMatches([servers.length, servers[0]?.startsWith("server.1="), typeof version], [3, true, "bigint"]);
-  const changes: ReconfigureForm[] = [
+  const changes: ReconfigureOptions[] = [
     { leave: [follower.id], version },
     { join: ["server.4=…"] },
     { members: servers },
@@ -492,7 +484,7 @@ await release3.check("reads and changes the ensemble configuration", async () =>
 
 await ensemble.stop();
 
-await release5.check("rejects a multiRead above maxOps or maxResponseBytes", async () => {
+await check("rejects a multiRead above maxOps or maxResponseBytes", async () => {
   await using server = await startTestServer({
     clock: "virtual",
     config: { "multiRead.maxOps": 2, "multiRead.maxResponseBytes": 100 },

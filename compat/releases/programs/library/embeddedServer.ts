@@ -7,20 +7,13 @@ import {
   startServer,
   type Log,
   type LogLevel,
-  type OwnLog,
+  type CustomLogger,
   type ServerClosed,
   type StartedServer,
   type StartOptions,
 } from "zabra";
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import {
-  assertMatches,
-  hasIpv6Loopback,
-  hasTool,
-  release1,
-  release2,
-  requireValue,
-} from "../support/checks.ts";
+import { assertMatches, check, hasIpv6Loopback, hasTool, requireValue } from "../support/checks.ts";
 import { occupyPort } from "../support/ports.ts";
 import { run, workDir } from "../support/processes.ts";
 import { createCertificate, sendFourLetter, sendHttp } from "../support/servers.ts";
@@ -30,7 +23,7 @@ const clientPort = await findFreePort();
 const configuredPort = await findFreePort();
 const securePort = await findFreePort();
 
-await release1.check("serves from memory on a free loopback port by default", async () => {
+await check("serves from memory on a free loopback port by default", async () => {
   const server: StartedServer = await startServer();
   assertMatches(server, { connectString: `127.0.0.1:${server.port}`, host: "127.0.0.1", securePort: -1 });
   const client = await WireClient.connect(server.port);
@@ -42,7 +35,7 @@ await release1.check("serves from memory on a free loopback port by default", as
   assertMatches(closed, { exitCode: 0 });
 });
 
-await release1.check("accepts all options and keeps data across a restart", async () => {
+await check("accepts all options and keeps data across a restart", async () => {
   const lines: string[] = [];
   const recordLine = (...args: unknown[]) => void lines.push(String(args.at(-1)));
   const log: Log = {
@@ -85,7 +78,7 @@ await release1.check("accepts all options and keeps data across a restart", asyn
   await server.stop();
 });
 
-await release1.check("reads clientPort, clientPortAddress and dataDir from config", async () => {
+await check("reads clientPort, clientPortAddress and dataDir from config", async () => {
   const server = await startServer({
     config: {
       clientPort: String(configuredPort),
@@ -98,7 +91,7 @@ await release1.check("reads clientPort, clientPortAddress and dataDir from confi
   await server.stop();
 });
 
-await release1.check("ignores undefined options", async () => {
+await check("ignores undefined options", async () => {
   const undefinedOptions = {
     port: undefined,
     host: undefined,
@@ -111,7 +104,7 @@ await release1.check("ignores undefined options", async () => {
   await server.stop();
 });
 
-await release1.check("runs independent servers in one process", async () => {
+await check("runs independent servers in one process", async () => {
   const servers = await Promise.all([
     startServer(),
     startServer(),
@@ -127,33 +120,33 @@ await release1.check("runs independent servers in one process", async () => {
   await Promise.all(servers.map((server) => server.stop()));
 });
 
-await release1.check("accepts log levels", async () => {
+await check("accepts log levels", async () => {
   const levels: LogLevel[] = ["trace", "debug", "info", "warn", "error", "fatal", "silent"];
   // The more verbose levels would print to stdout, so they are only type-checked.
   for (const log of levels.slice(3)) await (await startServer({ log })).stop();
 });
 
 if (hasIpv6Loopback()) {
-  await release1.check("brackets an IPv6 address in the connect string", async () => {
+  await check("brackets an IPv6 address in the connect string", async () => {
     const server = await startServer({ host: "::1" });
     assertMatches(server, { host: "::1", connectString: `[::1]:${server.port}` });
     await server.stop();
   });
 
-  await release2.check("also listens on ::1 by default", async () => {
+  await check("also listens on ::1 by default", async () => {
     const server = await startServer();
     await (await WireClient.connect(server.port, { host: "::1" })).close();
     await server.stop();
   });
 }
 
-await release2.check("reports -1 for adminPort and metricsPort by default", async () => {
+await check("reports -1 for adminPort and metricsPort by default", async () => {
   const server: StartedServer = await startServer();
   assertMatches(server, { adminPort: -1, metricsPort: -1 });
   await server.stop();
 });
 
-await release2.check("reports the chosen adminPort and metricsPort", async () => {
+await check("reports the chosen adminPort and metricsPort", async () => {
   const className = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
   const metrics = {
     "metricsProvider.className": className,
@@ -167,34 +160,34 @@ await release2.check("reports the chosen adminPort and metricsPort", async () =>
   await server.stop();
 });
 
-await release2.check("accepts a message-first logger such as console or winston", async () => {
+await check("accepts a message-first logger such as console or winston", async () => {
   const lines: [string, unknown][] = [];
   const recordLine = (message: string, fields?: Readonly<Record<string, unknown>>) =>
     void lines.push([message, fields?.["port"]]);
-  const log: OwnLog = { info: recordLine, warn: recordLine, error: recordLine };
+  const log: CustomLogger = { info: recordLine, warn: recordLine, error: recordLine };
   const server = await startServer({ log });
   assertMatches(
     lines.find(([message]) => message.startsWith("ready: ")),
     [`ready: serving clients on 127.0.0.1:${server.port}`, server.port],
   );
   await server.stop();
-  const consoleLogger: OwnLog = console;
+  const consoleLogger: CustomLogger = console;
   assertMatches(typeof consoleLogger.info, "function");
 });
 
-await release2.check("rejects an invalid logger and names the option", async () => {
-  const error: unknown = await startServer({ log: {} as OwnLog }).catch((reason: unknown) => reason);
+await check("rejects an invalid logger and names the option", async () => {
+  const error: unknown = await startServer({ log: {} as CustomLogger }).catch((reason: unknown) => reason);
   assertMatches([error instanceof Error, String(error).includes("log")], [true, true]);
 });
 
-await release2.check("emits a process warning for a misspelled setting without a logger", async () => {
+await check("emits a process warning for a misspelled setting without a logger", async () => {
   const warned = new Promise<Error>((resolve) => void process.once("warning", resolve));
   await (await startServer({ config: { tickTimes: 2000 } })).stop();
   const { name, message } = await warned;
   assertMatches([name, message.includes("tickTimes")], ["ZabraWarning", true]);
 });
 
-await release2.check("starts, serves and stops under fake timers", async () => {
+await check("starts, serves and stops under fake timers", async () => {
   mock.timers.enable({ apis: ["setTimeout", "setInterval", "setImmediate", "Date"] });
   try {
     const server = await startServer();
@@ -212,7 +205,7 @@ function checkRejected(
   options: object,
   ...patterns: (string | RegExp)[]
 ): Promise<void> {
-  return release1.check(`names the cause when it rejects ${description}`, async () => {
+  return check(`names the cause when it rejects ${description}`, async () => {
     const error: unknown = await startServer(options).then(
       (server) => server.stop(),
       (error: unknown) => error,
@@ -231,15 +224,6 @@ await checkRejected("an invalid port", { port: 70_000 }, "70000");
 await checkRejected("an unknown option", { dataDIR: "x" }, "dataDIR");
 await checkRejected("an invalid value", { config: { tickTime: "soon" } }, "tickTime");
 
-await release1.check("accepts ssl.crl or names it in the error", async () => {
-  const error: unknown = await startServer({ config: { "ssl.crl": true } }).then(
-    (server) => server.stop(),
-    (error: unknown) => error,
-  );
-  // Release 1 rejected the setting as unimplemented. Later releases may accept it.
-  if (error !== undefined && !String(error).includes("ssl.crl")) throw error;
-});
-
 writeFileSync(`${workDir}/file`, "");
 await checkRejected("a data directory that is a file", { dataDir: `${workDir}/file` }, `${workDir}/file`);
 await checkRejected(
@@ -257,7 +241,7 @@ writeFileSync(
 );
 await checkRejected("corrupt data", { dataDir: `${workDir}/corrupt` }, "log.1");
 
-await release1.check("stops the server but not the process when the disk is full", async () => {
+await check("stops the server but not the process when the disk is full", async () => {
   const command = [
     "bash",
     "-c",
@@ -270,7 +254,7 @@ await release1.check("stops the server but not the process when the disk is full
 });
 
 if (hasTool("openssl"))
-  await release1.check("serves TLS on secureClientPort", async () => {
+  await check("serves TLS on secureClientPort", async () => {
     const pem = `${workDir}/server.pem`;
     createCertificate("localhost");
     const stores = { "ssl.keyStore.location": pem, "ssl.trustStore.location": pem, "ssl.clientAuth": "none" };

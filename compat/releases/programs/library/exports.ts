@@ -5,77 +5,11 @@ import ts from "typescript-5";
 import * as zabra from "zabra";
 import * as client from "zabra/client";
 import * as protocol from "zabra/protocol";
-import * as testing from "zabra/testing";
-import { assertMatches, release2, release3, release4, requireValue } from "../support/checks.ts";
-import { documentedReleases, flattenGroups, splitNames } from "../support/storedData.ts";
+import type * as testing from "zabra/testing";
+import { flattenGroups, listRetainedNames, readBaseline, type Reference } from "../support/baseline.ts";
+import { assertMatches, check, requireValue } from "../support/checks.ts";
 
-/** Release 4: `zabra/client` exports the client types of `zabra`. */
-export type ClientTypes = [
-  client.AclEntry,
-  client.AclForm,
-  client.ClientSessionInfo,
-  client.ConnectOptions,
-  client.CreateModeName,
-  client.CreateOptions,
-  client.Data,
-  client.DeleteOptions,
-  client.EnsembleConfig,
-  client.FollowOptions,
-  client.Found,
-  client.LockOptions,
-  client.MultiOp,
-  client.MultiResult,
-  client.ReadOp,
-  client.ReadResult,
-  client.ReconfigureForm,
-  client.RequestOptions,
-  client.SessionEnd,
-  client.SessionState,
-  client.TlsForm,
-  client.VersionOptions,
-  client.Watch,
-  client.WatchEvent,
-  client.WatchOptions,
-  client.ZooKeeper,
-  zabra.SessionEvent,
-];
-
-/** Release 4: both `zabra` and `zabra/testing` export the test server types. */
-export type TestingTypes = [
-  testing.FaultHit,
-  testing.FaultOrder,
-  testing.SessionInfo,
-  testing.TestEvent,
-  testing.TestFault,
-  testing.TestServerOptions,
-  testing.TreeEntry,
-  testing.TreeForm,
-  zabra.CutOptions,
-  zabra.SessionId,
-  zabra.TestSpace,
-];
-
-type IsSameType<A, B> = [A, B] extends [B, A] ? true : false;
-
-/** Release 5: each renamed type is equivalent to its deprecated alias. */
-export const areAliasesEquivalent: [
-  IsSameType<zabra.CustomLogger, zabra.OwnLog>,
-  IsSameType<zabra.TlsOptions, zabra.TlsForm>,
-  IsSameType<zabra.TreeSpec, zabra.TreeForm>,
-  IsSameType<testing.FaultSpec, testing.FaultOrder>,
-  IsSameType<testing.PartitionOptions, testing.CutOptions>,
-  IsSameType<client.AclSpec, client.AclForm>,
-  IsSameType<client.ReconfigureOptions, client.ReconfigureForm>,
-  IsSameType<client.KerberosOptions, client.KerberosForm>,
-  IsSameType<client.ZnodeData, client.Found>,
-  IsSameType<client.KeepSessionOptions, client.KeepOptions>,
-  IsSameType<client.ManagedSession, client.KeptSession>,
-  IsSameType<protocol.FrameListener, protocol.FrameSink>,
-] extends true[]
-  ? true
-  : false = true;
-
-await release2.check("loads zabra and zabra/protocol with require()", async () => {
+await check("loads zabra and zabra/protocol with require()", async () => {
   const require = createRequire(import.meta.url);
   const server: zabra.StartedServer = await (require("zabra") as typeof import("zabra")).startServer();
   await server.stop();
@@ -85,7 +19,7 @@ await release2.check("loads zabra and zabra/protocol with require()", async () =
   );
 });
 
-await release3.check("loads startTestServer with require()", async () => {
+await check("loads startTestServer with require()", async () => {
   const required = createRequire(import.meta.url)("zabra") as typeof import("zabra");
   await (await required.startTestServer()).stop();
 });
@@ -100,7 +34,7 @@ function findMissingExports(names: string[]): string[] {
   return [...functions.split(" "), ...errors].filter((name) => !names.includes(name));
 }
 
-await release4.check("loads zabra/client with import and require(), sharing error classes", () => {
+await check("loads zabra/client with import and require(), sharing error classes", () => {
   const required = createRequire(import.meta.url)("zabra/client") as typeof client;
   assertMatches(
     [findMissingExports(Object.keys(client)), findMissingExports(Object.keys(required))],
@@ -112,7 +46,7 @@ await release4.check("loads zabra/client with import and require(), sharing erro
   );
 });
 
-await release4.check("offers zabra/client to browsers without Node.js modules", () => {
+await check("offers zabra/client to browsers without Node.js modules", () => {
   const script = `import * as all from "zabra/client"; import { readFileSync } from "node:fs";
     const source = readFileSync(new URL(import.meta.resolve("zabra/client")), "utf8");
     console.log(JSON.stringify([Object.keys(all), /["']node:/.test(source)]));`;
@@ -125,7 +59,7 @@ await release4.check("offers zabra/client to browsers without Node.js modules", 
   assertMatches([findMissingExports(names), needsNode], [[], false]);
 });
 
-await release4.check("supports zabra/testing and zabra/client in CommonJS projects", () => {
+await check("supports zabra/testing and zabra/client in CommonJS projects", () => {
   const required = createRequire(import.meta.url)("zabra/testing") as typeof testing;
   assertMatches([typeof required.startTestServer, typeof required.testServerAt], ["function", "function"]);
   const options = { moduleResolution: ts.ModuleResolutionKind.Node10 };
@@ -137,7 +71,7 @@ await release4.check("supports zabra/testing and zabra/client in CommonJS projec
     );
 });
 
-await release2.check("resolves zabra and zabra/protocol with moduleResolution node10", () => {
+await check("resolves zabra and zabra/protocol with moduleResolution node10", () => {
   const options = { moduleResolution: ts.ModuleResolutionKind.Node10 };
   for (const name of ["zabra", "zabra/protocol"]) {
     const { resolvedModule } = ts.resolveModuleName(name, `${process.cwd()}/test.ts`, options, ts.sys);
@@ -154,42 +88,41 @@ function resolveTypes(entry: string): string {
   );
 }
 
-const entries = documentedReleases.flatMap(({ reference }) => Object.keys(reference.exports));
+const reference: Reference = readBaseline("reference");
+const entries = Object.keys(reference.exports);
 const program = ts.createProgram(entries.map(resolveTypes), options);
 const checker = program.getTypeChecker();
 
-for (const { release, reference } of documentedReleases)
-  for (const [entry, documented] of Object.entries(reference.exports))
-    await release.check(`${entry} has every documented export and member`, async () => {
-      const module = await import(entry);
-      assertMatches(
-        splitNames(documented.values).filter((name) => !(name in module)),
-        [],
-        "values",
+for (const [entry, documented] of Object.entries(reference.exports))
+  await check(`${entry} has every documented export and member`, async () => {
+    const module = await import(entry);
+    assertMatches(
+      listRetainedNames(entry, documented.values).filter((name) => !(name in module)),
+      [],
+      "values",
+    );
+    const symbols = new Map(
+      checker
+        .getExportsOfModule(
+          requireValue(checker.getSymbolAtLocation(requireValue(program.getSourceFile(resolveTypes(entry))))),
+        )
+        .map((item) => [item.name, item]),
+    );
+    const names = listRetainedNames(entry, `${documented.values} ${documented.types}`);
+    assertMatches(
+      names.filter((name) => !symbols.has(name)),
+      [],
+      "types",
+    );
+    const hasMember = (symbol: ts.Symbol, member: string) =>
+      [checker.getDeclaredTypeOfSymbol(symbol), checker.getTypeOfSymbol(symbol)].some((type) =>
+        type.getProperty(member),
       );
-      const symbols = new Map(
-        checker
-          .getExportsOfModule(
-            requireValue(
-              checker.getSymbolAtLocation(requireValue(program.getSourceFile(resolveTypes(entry)))),
-            ),
-          )
-          .map((item) => [item.name, item]),
-      );
-      assertMatches(
-        splitNames(`${documented.values} ${documented.types}`).filter((name) => !symbols.has(name)),
-        [],
-        "types",
-      );
-      const hasMember = (symbol: ts.Symbol, member: string) =>
-        [checker.getDeclaredTypeOfSymbol(symbol), checker.getTypeOfSymbol(symbol)].some((type) =>
-          type.getProperty(member),
-        );
-      assertMatches(
-        flattenGroups(documented.members).filter(
-          ([member, name]) => !hasMember(requireValue(symbols.get(name)), member),
-        ),
-        [],
-        "members",
-      );
-    });
+    assertMatches(
+      flattenGroups(documented.members).filter(
+        ([member, name]) => names.includes(name) && !hasMember(requireValue(symbols.get(name)), member),
+      ),
+      [],
+      "members",
+    );
+  });

@@ -30,9 +30,9 @@ import {
   type EnteredBarrier,
   type GroupOptions,
   type HeldLock,
-  type KeepOptions,
-  type KeptSession,
-  type KerberosForm,
+  type KeepSessionOptions,
+  type ManagedSession,
+  type KerberosOptions,
   type Queue,
   type QueueOptions,
   type SemaphoreOptions,
@@ -42,14 +42,7 @@ import {
   type ZnodeCache,
 } from "zabra/client";
 import { findFreePort } from "../../../../test/harness/freePorts.ts";
-import {
-  assertMatches,
-  getRejection,
-  release4,
-  release5,
-  requireValue,
-  waitUntil,
-} from "../support/checks.ts";
+import { assertMatches, check, getRejection, requireValue, waitUntil } from "../support/checks.ts";
 
 const closedPort = await findFreePort();
 
@@ -75,7 +68,7 @@ function openSession(signal?: AbortSignal): Promise<client.ZooKeeper> {
 
 const zk = await openSession();
 
-await release4.check("notifies state listeners until they are removed", async () => {
+await check("notifies state listeners until they are removed", async () => {
   const sessionClient = await openSession();
   const events: SessionEvent[] = [
     "state",
@@ -103,9 +96,9 @@ await release4.check("notifies state listeners until they are removed", async ()
   );
 });
 
-await release4.check("accepts the kerberos and tls.anyName options", async () => {
+await check("accepts the kerberos and tls.anyName options", async () => {
   // The port is closed, so authentication never starts. An unknown option would cause a TypeError.
-  const kerberosOptions: (true | KerberosForm)[] = [
+  const kerberosOptions: (true | KerberosOptions)[] = [
     true,
     { principal: "app@EXAMPLE.COM", keyTab: process.execPath, service: "zk" },
     { ticketCache: "tickets", serverPrincipal: "zk/_HOST" },
@@ -118,16 +111,16 @@ await release4.check("accepts the kerberos and tls.anyName options", async () =>
     );
 });
 
-await release4.check("keepSession reruns setup in a new session after an expiry", async () => {
+await check("keepSession reruns setup in a new session after an expiry", async () => {
   const [endSignals, reasons]: [AbortSignal[], unknown[]] = [[], []];
-  const options: KeepOptions = {
+  const options: KeepSessionOptions = {
     setup: (sessionClient, ended) => {
       endSignals.push(ended);
       return joinGroup(sessionClient, "/group", { id: "a" });
     },
     onError: (error) => reasons.push(error),
   };
-  const managed: KeptSession = keepSession(openSession, options);
+  const managed: ManagedSession = keepSession(openSession, options);
   const first = await managed.session({ signal: AbortSignal.timeout(80_000) });
   await server.expire(first.session.id);
   await waitUntil("the second setup", () => endSignals.length === 2);
@@ -145,7 +138,7 @@ await release4.check("keepSession reruns setup in a new session after an expiry"
   assertMatches(await zk.exists("/group/a"), null);
 });
 
-await release4.check("keepSession closes on a setup error and on disposal", async () => {
+await check("keepSession closes on a setup error and on disposal", async () => {
   const broken = keepSession(openSession, { setup: () => Promise.reject(new Error("setup failed")) });
   assertMatches(await getRejection(broken.closed), { message: "setup failed" });
   const session = await (async () => {
@@ -155,7 +148,7 @@ await release4.check("keepSession closes on a setup error and on disposal", asyn
   assertMatches(session.session.state, "closed");
 });
 
-await release5.check("a managed session retries a task only after an expiry", async () => {
+await check("a managed session retries a task only after an expiry", async () => {
   const managed: client.ManagedSession = client.keepSession(openSession, { onError: () => undefined });
   const endSignals: AbortSignal[] = [];
   const path: string = await managed.run(
@@ -178,7 +171,7 @@ await release5.check("a managed session retries a task only after an expiry", as
   assertMatches(await getRejection(managed.run(() => 1)), { name: "SessionExpiredError" });
 });
 
-await release4.check("writeOnce applies a write once despite lost requests and replies", async () => {
+await check("writeOnce applies a write once despite lost requests and replies", async () => {
   await zk.create("/orders");
   const ops = [{ create: "/orders/o-", data: "tea", mode: "persistent-sequential" }] as const;
   assertMatches(await writeOnce(zk, ops), [{ path: "/orders/o-0000000000" }]);
@@ -198,7 +191,7 @@ await release4.check("writeOnce applies a write once despite lost requests and r
   );
 });
 
-await release4.check("cacheTree and cacheChildren track changes until closed or lost", async () => {
+await check("cacheTree and cacheChildren track changes until closed or lost", async () => {
   const sessionClient = await openSession();
   await zk.create("/app/color/deep", "red", { parents: true });
   const changes: CacheChange[] = [];
@@ -231,7 +224,7 @@ await release4.check("cacheTree and cacheChildren track changes until closed or 
   assertMatches([children.znodes.size, tree.lost.aborted], [1, false]);
 });
 
-/** Creates a lock node as release 4 and Apache Curator do. */
+/** Creates a lock node as Apache Curator does. */
 function createLockNode(path: string, suffix: string): Promise<string> {
   return zk.create(`${path}/_c_00000000-0000-0000-0000-000000000000-${suffix}`, "", {
     mode: "ephemeral-sequential",
@@ -252,7 +245,7 @@ const lockCases: [string, string, string, (path: string) => Promise<HeldLock>][]
 ];
 
 for (const [name, blockingSuffix, suffix, acquire] of lockCases)
-  await release4.check(`${name} waits behind ${blockingSuffix} and creates ${suffix}`, async () => {
+  await check(`${name} waits behind ${blockingSuffix} and creates ${suffix}`, async () => {
     const parent = name === "semaphore" ? `/${name}/leases` : `/${name}`;
     const other = await createLockNode(parent, blockingSuffix);
     const waiting = acquire(`/${name}`);
@@ -268,7 +261,7 @@ for (const [name, blockingSuffix, suffix, acquire] of lockCases)
     await held.release();
   });
 
-await release4.check("readers share a lock, and the next writer gets a higher token", async () => {
+await check("readers share a lock, and the next writer gets a higher token", async () => {
   const readers = [await readLock(zk, "/index"), await readLock(zk, "/index")] as const;
   const waiting = writeLock(zk, "/index");
   for (const reader of readers) await reader.release();
@@ -276,7 +269,7 @@ await release4.check("readers share a lock, and the next writer gets a higher to
   assertMatches(writer.token > readers[1].token, true);
 });
 
-await release4.check("semaphore limits the number of leases", async () => {
+await check("semaphore limits the number of leases", async () => {
   const options: SemaphoreOptions = { leases: 2, data: "me" };
   const leases = [
     await semaphore(zk, "/exports", options),
@@ -290,7 +283,7 @@ await release4.check("semaphore limits the number of leases", async () => {
   assertMatches((await semaphore(zk, "/exports", options)).token > leases[1].token, true);
 });
 
-await release4.check("barrier blocks while its persistent znode exists", async () => {
+await check("barrier blocks while its persistent znode exists", async () => {
   const migration: Barrier = barrier(zk, "/barriers/migration");
   await migration.raise();
   const waiting = migration.wait();
@@ -303,7 +296,7 @@ await release4.check("barrier blocks while its persistent znode exists", async (
   assertMatches(await zk.exists("/barriers/migration"), null);
 });
 
-await release4.check("doubleBarrier lets members enter and leave together", async () => {
+await check("doubleBarrier lets members enter and leave together", async () => {
   const options: DoubleBarrierOptions = { members: 2 };
   const entering = doubleBarrier(zk, "/round", options);
   assertMatches(await isPending(entering), true, "first member is blocked");
@@ -319,7 +312,7 @@ await release4.check("doubleBarrier lets members enter and leave together", asyn
   await Promise.all([leaving, other.leave()]);
 });
 
-await release4.check("queue keeps its item format and lock paths", async () => {
+await check("queue keeps its item format and lock paths", async () => {
   const bytes = `00010001 01 00000003 ${Buffer.from("old").toString("hex")} 02`.replaceAll(" ", "");
   await zk.create("/jobs/queue-", Buffer.from(bytes, "hex"), {
     mode: "persistent-sequential",
@@ -343,7 +336,7 @@ await release4.check("queue keeps its item format and lock paths", async () => {
   );
 });
 
-await release4.check("counter stores its value in eight bytes", async () => {
+await check("counter stores its value in eight bytes", async () => {
   await zk.create("/counters/old", Buffer.from("0000000100000002", "hex"), { parents: true });
   const [fresh, existing]: [Counter, Counter] = [counter(zk, "/counters/new"), counter(zk, "/counters/old")];
   assertMatches(
@@ -354,7 +347,7 @@ await release4.check("counter stores its value in eight bytes", async () => {
   assertMatches(toHex((await zk.get("/counters/new")).data), "0000000000000102");
 });
 
-await release4.check("joinGroup creates an ephemeral znode for each member", async () => {
+await check("joinGroup creates an ephemeral znode for each member", async () => {
   const options: GroupOptions = { id: "web-1", data: "10.0.0.1:80" };
   const [member, other] = [await joinGroup(zk, "/web", options), await joinGroup(zk, "/web")];
   const { data, stat } = await zk.get("/web/web-1");
@@ -368,7 +361,7 @@ await release4.check("joinGroup creates an ephemeral znode for each member", asy
   assertMatches(await zk.exists("/web/web-1"), null);
 });
 
-await release4.check("leaderLatch starts a new term after a session expiry", async () => {
+await check("leaderLatch starts a new term after a session expiry", async () => {
   await using managed = keepSession(openSession);
   const terms: HeldLock[] = [];
   for await (const term of leaderLatch(managed, "/leader", { data: "me" })) {
@@ -383,7 +376,7 @@ await release4.check("leaderLatch starts a new term after a session expiry", asy
   );
 });
 
-await release5.check("recipes apply the acl option to their znodes and parents", async () => {
+await check("recipes apply the acl option to their znodes and parents", async () => {
   const options: client.AclOptions = { acl: [{ perms: "cdrw", scheme: "world", id: "anyone" }] };
   for (const [name, recipe] of Object.entries({ lock, readLock, writeLock, elect: client.elect, joinGroup }))
     await recipe(zk, `/acl/${name}`, options);

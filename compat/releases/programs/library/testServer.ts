@@ -2,7 +2,7 @@
 import {
   startTestServer,
   type FaultHit,
-  type FaultOrder,
+  type FaultSpec,
   type SessionInfo,
   type TestEvent,
   type TestFault,
@@ -10,12 +10,12 @@ import {
   type TestServerMember,
   type TestServerOptions,
   type TreeEntry,
-  type TreeForm,
+  type TreeSpec,
 } from "zabra";
 import { connect, queue } from "zabra/client";
 import type { TreeSpec } from "zabra/testing";
 import { findFreePort, findFreePortRange } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, release3, release5, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { parsePort } from "../support/ports.ts";
 import { CreateMode, waitForDisconnect, WireClient, type Session } from "../support/wireClient.ts";
 
@@ -25,7 +25,7 @@ function resume(port: number, session: Session): Promise<WireClient> {
   return WireClient.connect(port, { session });
 }
 
-await release3.check("serves on a free loopback port until it is disposed", async () => {
+await check("serves on a free loopback port until it is disposed", async () => {
   let port = 0;
   {
     await using server: TestServer = await startTestServer();
@@ -46,7 +46,7 @@ await release3.check("serves on a free loopback port until it is disposed", asyn
   );
 });
 
-await release3.check("accepts all options", async () => {
+await check("accepts all options", async () => {
   const firstPort = await findFreePortRange(2, [0]);
   const lines: string[] = [];
   const recordLine = (message: string) => void lines.push(message);
@@ -76,7 +76,7 @@ await release3.check("accepts all options", async () => {
   await server.stop();
 });
 
-await release3.check("names an unknown option or fault in the error", async () => {
+await check("names an unknown option or fault in the error", async () => {
   const optionError: unknown = await startTestServer({ sevrers: 3 } as object).catch(
     (error: unknown) => error,
   );
@@ -89,7 +89,7 @@ await release3.check("names an unknown option or fault in the error", async () =
 await using server = await startTestServer({ clock: "virtual" });
 const port = parsePort(server.connectString);
 
-await release3.check("lists, disconnects and expires sessions", async () => {
+await check("lists, disconnects and expires sessions", async () => {
   const client = await WireClient.connect(port, { timeoutMs: 10_000 });
   await client.create("/mine", "", { flags: CreateMode.ephemeral });
   await client.get("/mine", true);
@@ -120,8 +120,8 @@ await release3.check("lists, disconnects and expires sessions", async () => {
   assertMatches(await server.sessions(), []);
 });
 
-await release3.check("injects, lists and clears faults", async () => {
-  const spec: FaultOrder = { do: "error", code: "NoAuth", on: { op: "create", path: "/locks/**" }, times: 0 };
+await check("injects, lists and clears faults", async () => {
+  const spec: FaultSpec = { do: "error", code: "NoAuth", on: { op: "create", path: "/locks/**" }, times: 0 };
   const fault: TestFault = await server.fault(spec);
   const client = await WireClient.connect(port);
   const tryCreate = () =>
@@ -151,8 +151,8 @@ await release3.check("injects, lists and clears faults", async () => {
   await client.close();
 });
 
-await release3.check("loads, checkpoints, rolls back and resets the tree", async () => {
-  const tree: TreeForm = { "/a/b": "text", "/a/bytes": { base64: "AAH/" }, "/a/null": null };
+await check("loads, checkpoints, rolls back and resets the tree", async () => {
+  const tree: TreeSpec = { "/a/b": "text", "/a/bytes": { base64: "AAH/" }, "/a/null": null };
   await server.load(tree);
   const actual: Record<string, TreeEntry> = await server.tree("/a");
   assertMatches(actual, { "/a/b": "text", "/a/bytes": { base64: "AAH/" }, "/a/null": "" });
@@ -170,7 +170,7 @@ await release3.check("loads, checkpoints, rolls back and resets the tree", async
   await client.close();
 });
 
-await release3.check("expires a session exactly at its timeout on the virtual clock", async () => {
+await check("expires a session exactly at its timeout on the virtual clock", async () => {
   const client = await WireClient.connect(port, { timeoutMs: 7000 });
   await client.create("/job", "", { flags: CreateMode.ephemeral });
   const before = (await server.events()).at(-1)?.n ?? 0;
@@ -195,7 +195,7 @@ await release3.check("expires a session exactly at its timeout on the virtual cl
   );
 });
 
-await release3.check("stops, pauses and isolates the members of an ensemble", async () => {
+await check("stops, pauses and isolates the members of an ensemble", async () => {
   await using ensemble = await startTestServer({ servers: 3 });
   const findLeader = () => ensemble.servers.find(({ isLeader, isServing }) => isLeader && isServing);
   const waitForLeader = (): Promise<TestServerMember> => waitUntil("a leader", findLeader);
@@ -222,7 +222,7 @@ await release3.check("stops, pauses and isolates the members of an ensemble", as
   await client.close();
 });
 
-await release5.check("loads and dumps queue items that the queue recipe can consume", async () => {
+await check("loads and dumps queue items that the queue recipe can consume", async () => {
   await using zk = await connect(server.connectString, { sessionTimeoutMs: 60_000 });
   const tree: TreeSpec = { "/jobs/queue-0000000000": { queueItem: "résumé" } };
   await server.load(tree);

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   startTestServer,
   testServerAt,
-  type CutOptions,
+  type PartitionOptions,
   type RemoteFault,
   type RemoteServer,
   type RemoteSpace,
@@ -12,7 +12,7 @@ import {
   type TestServerMember,
   type TestSpace,
 } from "zabra/testing";
-import { assertMatches, release4, waitUntil, type Json } from "../support/checks.ts";
+import { assertMatches, check, waitUntil, type Json } from "../support/checks.ts";
 import { CreateMode, getErrorCode, WireClient } from "../support/wireClient.ts";
 
 function connect(connectString: string): Promise<WireClient> {
@@ -37,7 +37,7 @@ for (const [description, createSpace] of [
   ["server.space()", () => server.space()],
   ["testServerAt(…).space()", () => remote.space()],
 ] as const)
-  await release4.check(`${description} isolates znodes, faults, sessions and events`, async () => {
+  await check(`${description} isolates znodes, faults, sessions and events`, async () => {
     await using other: TestSpace | RemoteSpace = await createSpace();
     const space: TestSpace | RemoteSpace = await createSpace();
     const { id, root, connectString, control } = space;
@@ -101,7 +101,7 @@ for (const [description, createSpace] of [
     assertMatches([root in (await server.tree()), server.spaces.map((item) => item.id)], [false, [other.id]]);
   });
 
-await release4.check("creates, uses and deletes a space over HTTP", async () => {
+await check("creates, uses and deletes a space over HTTP", async () => {
   const [status, space] = await call(server.control, "POST /spaces");
   assertMatches(
     [status, typeof space.id, space.connectString.endsWith(space.root), space.control],
@@ -134,7 +134,7 @@ await release4.check("creates, uses and deletes a space over HTTP", async () => 
   );
 });
 
-await release4.check("controls a remote server through testServerAt", async () => {
+await check("controls a remote server through testServerAt", async () => {
   const { connectString, control } = server;
   assertMatches(
     [remote, await remote.servers()],
@@ -163,7 +163,7 @@ await release4.check("controls a remote server through testServerAt", async () =
   );
 });
 
-await release4.check("accepts a session ID in every format", async () => {
+await check("accepts a session ID in every format", async () => {
   const [{ session }] = await Promise.all([connect(server.connectString), connect(server.connectString)]);
   const digits = session.id.slice(2);
   const sessionIds: SessionId[] = [
@@ -236,7 +236,7 @@ async function readAfterPartition(
 }
 
 const { ensemble, leader, follower } = await startEnsemble();
-const silent: CutOptions = { silent: true };
+const silent: PartitionOptions = { silent: true };
 const remoteFollower = (await testServerAt(ensemble.control, { token: "secret" })).server(follower.id);
 const partitions = {
   "isolate({ silent: true })": () => follower.isolate(silent),
@@ -250,7 +250,7 @@ const partitions = {
 };
 
 for (const [name, partition] of Object.entries(partitions))
-  await release4.check(`${name} causes stale reads until rejoin`, async () => {
+  await check(`${name} causes stale reads until rejoin`, async () => {
     try {
       assertMatches(await readAfterPartition(ensemble, follower, partition), "old");
     } finally {
@@ -261,7 +261,7 @@ for (const [name, partition] of Object.entries(partitions))
     assertMatches(await reader.getText("/a"), "new");
   });
 
-await release4.check("cut disconnects a follower until the leader rejoins", async () => {
+await check("cut disconnects a follower until the leader rejoins", async () => {
   await follower.cut(leader.id);
   await waitUntil("a follower without its leader", () => !follower.isServing);
   await leader.rejoin();
@@ -270,7 +270,7 @@ await release4.check("cut disconnects a follower until the leader rejoins", asyn
 
 await ensemble.stop();
 
-await release4.check("zabra.linearizableReads delays reads on a partitioned follower", async () => {
+await check("zabra.linearizableReads delays reads on a partitioned follower", async () => {
   const { ensemble, follower } = await startEnsemble({ "zabra.linearizableReads": true });
   assertMatches(await readAfterPartition(ensemble, follower, () => follower.isolate(silent), 200), "new");
   await ensemble.stop();

@@ -1,6 +1,6 @@
 /* The format, destination and rotation of the audit log. */
 import { existsSync, readFileSync } from "node:fs";
-import { assertMatches, release2, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { serve, workDir } from "../support/processes.ts";
 import { writeServerConfig } from "../support/servers.ts";
 import { CreateMode, WireClient } from "../support/wireClient.ts";
@@ -51,7 +51,7 @@ function normalizeLine(line: string): string {
     .replaceAll("\t", " ");
 }
 
-await release2.check("writes each change to audit.file in ZooKeeper's format", async () => {
+await check("writes each change to audit.file in ZooKeeper's format", async () => {
   writeConfig("audited", "audit.enable=true\naudit.file=./audit.log\n");
   const server = await serve(["zoo.cfg"], { cwd: `${workDir}/audited` });
   await runAuditedOperations(server.port);
@@ -64,7 +64,7 @@ await release2.check("writes each change to audit.file in ZooKeeper's format", a
   );
 });
 
-await release2.check("rotates audit.file at 10 MB", async () => {
+await check("rotates audit.file at 10 MB", async () => {
   const server = await serve(["zoo.cfg"], { cwd: `${workDir}/audited` });
   const client = await WireClient.connect(server.port);
   const longName = "x".repeat(16_000);
@@ -80,7 +80,7 @@ await release2.check("rotates audit.file at 10 MB", async () => {
   await server.stop();
 });
 
-await release2.check("writes to the server log if audit.file is not set", async () => {
+await check("writes to the server log if audit.file is not set", async () => {
   writeConfig("logged", "audit.enable=true\n");
   const server = await serve(["zoo.cfg"], { cwd: `${workDir}/logged` });
   await runAuditedOperations(server.port);

@@ -1,5 +1,5 @@
 /* The startup and election messages that operators search for and test containers wait for. */
-import { assertMatches, release2, release5 } from "../support/checks.ts";
+import { assertMatches, check } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { stopAll, waitForLogEntry, workDir, writeFile } from "../support/processes.ts";
 import {
@@ -33,7 +33,7 @@ const servers = await serveEnsemble(workDir, ports);
 const leader = findMember(servers, "leader");
 const follower = findMember(servers, "follower");
 
-await release5.check("logs ZooKeeper's startup and election messages", async () => {
+await check("logs ZooKeeper's startup and election messages", async () => {
   for (const text of [
     "binding to port ",
     "ZooKeeper audit is disabled.",
@@ -52,14 +52,14 @@ await release5.check("logs ZooKeeper's startup and election messages", async () 
 });
 
 for (const line of ["ready: looking for the other servers", "LOOKING: for a leader"])
-  await release2.check(`logs "${line}"`, async () =>
+  await check(`logs "${line}"`, async () =>
     assertMatches(await waitForLogEntry(follower, line), {
       role: "looking",
       sid: String(servers.indexOf(follower) + 1),
     }),
   );
 
-await release2.check("logs FOLLOWING", () => waitForLogEntry(follower, "FOLLOWING"));
+await check("logs FOLLOWING", () => waitForLogEntry(follower, "FOLLOWING"));
 
 await follower.stop("SIGKILL");
 
@@ -68,6 +68,6 @@ for (const line of [
   "the role is over",
   "cannot reach server",
 ])
-  await release2.check(`logs "${line}"`, () => waitForLogEntry(leader, line));
+  await check(`logs "${line}"`, () => waitForLogEntry(leader, line));
 
 await stopAll([server, ...servers]);

@@ -1,7 +1,7 @@
 /* The log messages of a standalone server that the manual tells operators to search for. */
 import { cpSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { assertMatches, release2, requireValue, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, requireValue, waitUntil } from "../support/checks.ts";
 import { run, serve, waitForLogEntry, workDir, zabraPath, type CommandResult } from "../support/processes.ts";
 import { writeServerConfig } from "../support/servers.ts";
 import { WireClient } from "../support/wireClient.ts";
@@ -25,7 +25,7 @@ const server = await serve(["zoo.cfg"], { cwd: `${workDir}/busy` });
 const client = await WireClient.connect(server.port);
 await client.create("/a", "");
 
-await release2.check("logs a slow request with its phase", async () => {
+await check("logs a slow request with its phase", async () => {
   await Promise.all(Array.from({ length: 300 }, () => client.set("/a", "x".repeat(10_000))));
   const line = await waitForLogEntry(server, "slow request:");
   assertMatches(
@@ -35,21 +35,19 @@ await release2.check("logs a slow request with its phase", async () => {
   );
 });
 
-await release2.check("logs a slow fsync", () =>
-  waitForLogEntry(server, "fsync-ing the write ahead log took"),
-);
+await check("logs a slow fsync", () => waitForLogEntry(server, "fsync-ing the write ahead log took"));
 
-await release2.check("logs a client that has seen a later zxid", async () => {
+await check("logs a client that has seen a later zxid", async () => {
   await WireClient.connect(server.port, { lastZxidSeen: 0x7_0000_0000 }).catch(() => undefined);
   await waitForLogEntry(server, "client has seen a later zxid than this server");
 });
 
-await release2.check("logs connections above maxClientCnxns", async () => {
+await check("logs connections above maxClientCnxns", async () => {
   await Promise.allSettled([WireClient.connect(server.port), WireClient.connect(server.port)]);
   await waitForLogEntry(server, "Too many connections");
 });
 
-await release2.check("logs a process pause with jvm.pause.monitor", async () => {
+await check("logs a process pause with jvm.pause.monitor", async () => {
   process.kill(server.pid, "SIGSTOP");
   // This delay is the pause that the server must detect.
   await sleep(600);
@@ -59,7 +57,7 @@ await release2.check("logs a process pause with jvm.pause.monitor", async () => 
 
 await server.stop("SIGKILL");
 
-await release2.check("logs file descriptor exhaustion", async () => {
+await check("logs file descriptor exhaustion", async () => {
   const command = ["bash", "-c", 'ulimit -n 100; exec "$0" "$@"', process.execPath, zabraPath];
   const server = await serve(["--port", 0, "--memory"], { command });
   const clients = await Promise.allSettled(
@@ -77,7 +75,7 @@ function runServerIn(name: string): Promise<CommandResult> {
   return run(["zoo.cfg"], { cwd: `${workDir}/${name}` });
 }
 
-await release2.check("logs a corrupt transaction log and exits with code 21", async () => {
+await check("logs a corrupt transaction log and exits with code 21", async () => {
   cpSync(`${workDir}/busy`, `${workDir}/risk`, { recursive: true });
   const bytes = readFileSync(`${versionDir}/${logName}`);
   writeFileSync(`${workDir}/risk/data/version-2/${logName}`, bytes.fill(0xff, 200_000, 200_040));
@@ -85,7 +83,7 @@ await release2.check("logs a corrupt transaction log and exits with code 21", as
   assertMatches([code, stdout.includes("are at risk")], [21, true], stdout);
 });
 
-await release2.check("logs a torn transaction log and a data directory in use", async () => {
+await check("logs a torn transaction log and a data directory in use", async () => {
   const { at } = (await run(["txnlog", "--json", `${versionDir}/${logName}`])).json().at(-1);
   truncateSync(`${versionDir}/${logName}`, at - 5);
   const server = await serve(["zoo.cfg"], { cwd: `${workDir}/busy` });
@@ -96,7 +94,7 @@ await release2.check("logs a torn transaction log and a data directory in use", 
   await server.stop();
 });
 
-await release2.check("logs the fallback from a corrupt snapshot", async () => {
+await check("logs the fallback from a corrupt snapshot", async () => {
   for (const name of readdirSync(versionDir))
     if (/^snapshot\.[^0]/.test(name)) truncateSync(`${versionDir}/${name}`, 100);
   const server = await serve(["zoo.cfg"], { cwd: `${workDir}/busy` });
@@ -105,7 +103,7 @@ await release2.check("logs the fallback from a corrupt snapshot", async () => {
   await server.stop();
 });
 
-await release2.check("logs a failed write to the transaction log", async () => {
+await check("logs a failed write to the transaction log", async () => {
   const command = ["bash", "-c", 'ulimit -f 64; exec "$0" "$@"', process.execPath, zabraPath];
   const server = await serve(["--port", 0, "--data-dir", "full", "-Dzookeeper.preAllocSize=16"], { command });
   await (await WireClient.connect(server.port)).create("/big", "x".repeat(200_000)).catch(() => undefined);

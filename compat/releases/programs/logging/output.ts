@@ -1,6 +1,6 @@
 /* Log formats and destinations, including the file appenders in logback.xml. */
 import { existsSync, readFileSync, renameSync } from "node:fs";
-import { assertMatches, release3, release6, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { run, serve, workDir, writeFile } from "../support/processes.ts";
 import { writeServerConfig } from "../support/servers.ts";
 import { WireClient } from "../support/wireClient.ts";
@@ -26,7 +26,7 @@ const formats = [
 ] as const;
 
 for (const [description, text, args, env, pattern] of formats)
-  await release3.check(`applies ${description}`, async () => {
+  await check(`applies ${description}`, async () => {
     writeConfig("format", text);
     const server = await serve([...args, "zoo.cfg"], { cwd: `${workDir}/format`, env, readyPattern });
     await server.stop();
@@ -34,12 +34,12 @@ for (const [description, text, args, env, pattern] of formats)
     assertMatches(pattern.test(lines), true, lines);
   });
 
-await release3.check("exits with code 2 for an unknown format", async () => {
+await check("exits with code 2 for an unknown format", async () => {
   writeConfig("format", "log.format=xml\n");
   assertMatches((await run(["--check-config", "format/zoo.cfg"])).code, 2);
 });
 
-await release3.check("reopens log.file on SIGHUP", async () => {
+await check("reopens log.file on SIGHUP", async () => {
   writeConfig("file", "log.file=./logs/zookeeper.log\n");
   const server = await serve(["zoo.cfg"], { cwd: `${workDir}/file` });
   await waitUntil("the line in the file", () => readyPattern.test(readText("file/logs/zookeeper.log")));
@@ -49,7 +49,7 @@ await release3.check("reopens log.file on SIGHUP", async () => {
   assertMatches(await server.stop(), 0);
 });
 
-await release3.check("writes to the file appender in logback.xml", async () => {
+await check("writes to the file appender in logback.xml", async () => {
   writeConfig("logback", "");
   writeFile(
     `${workDir}/logback/logback.xml`,
@@ -78,7 +78,7 @@ await release3.check("writes to the file appender in logback.xml", async () => {
   await server.stop();
 });
 
-await release6.check("writes to both the console and the file appender in logback.xml", async () => {
+await check("writes to both the console and the file appender in logback.xml", async () => {
   writeConfig("both", "");
   const encoder =
     "<encoder><pattern>%d{ISO8601} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n</pattern></encoder>";

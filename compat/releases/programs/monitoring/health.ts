@@ -1,6 +1,6 @@
 /* What a standalone server reports about its version, memory, clients and sessions. */
 import { readFileSync } from "node:fs";
-import { assertMatches, release6, requireValue, waitUntil, type Json } from "../support/checks.ts";
+import { assertMatches, check, requireValue, waitUntil, type Json } from "../support/checks.ts";
 import { findFreePortLayout } from "../support/ports.ts";
 import { checkoutDir, serve, waitForLogEntry, workDir } from "../support/processes.ts";
 import {
@@ -33,7 +33,7 @@ function findSessionEntry(message: string, { session }: WireClient): Promise<Jso
   );
 }
 
-await release6.check("reports its version in the ready line, hlth and zabra_build_info", async () => {
+await check("reports its version in the ready line, hlth and zabra_build_info", async () => {
   const { version } = server.ready;
   const packageVersion = JSON.parse(readFileSync(`${checkoutDir}/package.json`, "utf8")).version;
   // A development build appends its commit.
@@ -47,7 +47,7 @@ await release6.check("reports its version in the ready line, hlth and zabra_buil
   assertMatches(await readMetric(ports.metricsPort, `zabra_build_info{version="${version}"}`), 1);
 });
 
-await release6.check("reports each memory limit and its use", async () => {
+await check("reports each memory limit and its use", async () => {
   for (const limit of ["machine", "js_heap", "java_heap"]) {
     const used = await readMetric(ports.metricsPort, `zabra_memory_used_bytes{limit="${limit}"}`);
     const size = await readMetric(ports.metricsPort, `zabra_memory_limit_bytes{limit="${limit}"}`);
@@ -59,11 +59,11 @@ await release6.check("reports each memory limit and its use", async () => {
   );
 });
 
-await release6.check("serves the console's /charts.js", async () =>
+await check("serves the console's /charts.js", async () =>
   assertMatches((await sendHttp(ports.adminPort, "/charts.js")).status, 200),
 );
 
-await release6.check("logs a closed session, and a rejected attempt to resume it", async () => {
+await check("logs a closed session, and a rejected attempt to resume it", async () => {
   const client = await WireClient.connect(server.port);
   await client.close();
   await findSessionEntry("session closed", client);
@@ -71,7 +71,7 @@ await release6.check("logs a closed session, and a rejected attempt to resume it
   await findSessionEntry("session resumption rejected", client);
 });
 
-await release6.check("logs a dropped connection, and why its session expired", async () => {
+await check("logs a dropped connection, and why its session expired", async () => {
   const client = await WireClient.connect(server.port, { timeoutMs: 1000 });
   const address = `127.0.0.1:${client.socket.localPort}`;
   client.disconnect();
@@ -95,7 +95,7 @@ await release6.check("logs a dropped connection, and why its session expired", a
 const clients: WireClient[] = [];
 for (let i = 0; i < 3; i++) clients.push(await WireClient.connect(server.port, { timeoutMs: 600_000 }));
 
-await release6.check("top_clients lists the clients with the most connections and watches", async () => {
+await check("top_clients lists the clients with the most connections and watches", async () => {
   for (const path of ["/", "/zookeeper"]) await clients[1].get(path, true);
   assertMatches((await sendHttp(ports.adminPort, "/commands/top_clients")).json, {
     most_connections: [{ address: "127.0.0.1", connections: 3 }],
@@ -103,7 +103,7 @@ await release6.check("top_clients lists the clients with the most connections an
   });
 });
 
-await release6.check("warns about rejected clients in /readyz and zabra_health_warning", async () => {
+await check("warns about rejected clients in /readyz and zabra_health_warning", async () => {
   const series = 'zabra_health_warning{code="clients_rejected"}';
   assertMatches(await readMetric(ports.metricsPort, series), 0);
   await WireClient.connect(server.port).catch(() => undefined);
@@ -116,7 +116,7 @@ await release6.check("warns about rejected clients in /readyz and zabra_health_w
   );
 });
 
-await release6.check("exports a series for every documented warning", async () => {
+await check("exports a series for every documented warning", async () => {
   for (const code of ["slow_fsyncs", "voters_missing", "certificate_expiring"])
     await readMetric(ports.metricsPort, `zabra_health_warning{code="${code}"}`);
 });

@@ -1,10 +1,10 @@
 /* The files in the npm package, and the single executable. */
-import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { assertMatches, release2, release3, release5, type Json } from "../support/checks.ts";
+import { flattenGroups } from "../support/baseline.ts";
+import { assertMatches, check, type Json } from "../support/checks.ts";
 import { checkoutDir, run, serve, workDir } from "../support/processes.ts";
 import { sendFourLetter } from "../support/servers.ts";
-import { flattenGroups } from "../support/storedData.ts";
 
 const { stdout, stderr } = await run(["pack", "--dry-run", "--json", "--ignore-scripts"], {
   cwd: checkoutDir,
@@ -12,39 +12,10 @@ const { stdout, stderr } = await run(["pack", "--dry-run", "--json", "--ignore-s
 });
 const packed = new Set(JSON.parse(stdout || stderr)[0].files.map(({ path }: Json) => path));
 
-await release2.check("packs the scripts and the deployment and monitoring files", async () => {
-  const bin = ["zabra.js", "zkServer.sh", "zkCleanup.sh", "zkServer-initialize.sh", "env.sh"].map(
-    (name) => `dist/bin/${name}`,
-  );
-  const deploy = [
-    "zookeeper.service",
-    "Dockerfile",
-    "compose.yaml",
-    "docker-entrypoint.sh",
-    "kubernetes.yaml",
-  ].map((name) => `docs/deploy/${name}`);
-  const monitoring = ["alerts.yml", "dashboard.json", "prometheus.yml"].map(
-    (name) => `docs/monitoring/${name}`,
-  );
-  assertMatches(
-    [...bin, ...deploy, ...monitoring, "dist/licences.txt"].filter((path) => !packed.has(path)),
-    [],
-  );
-});
-
-await release3.check("packs zkCli.sh and the test helpers", async () => {
-  const paths = [
-    "dist/bin/zkCli.sh",
-    ...["zabra_server.py", "ZabraServer.java", "zabraserver.go"].map((name) => `docs/testing/${name}`),
-  ];
-  assertMatches(
-    paths.filter((path) => !packed.has(path) || !existsSync(join(checkoutDir, path))),
-    [],
-  );
-});
-
-await release5.check("packs deploy/ and integrations/", async () => {
+await check("packs the scripts, the licenses, deploy/ and integrations/", async () => {
   const files = {
+    dist: "licences.txt",
+    "dist/bin": "zabra.js zkServer.sh zkCli.sh zkCleanup.sh zkServer-initialize.sh",
     deploy:
       "Dockerfile docker-entrypoint.sh compose.yaml compose-scale.sh kubernetes.yaml " +
       "logback.xml zookeeper.service chart/Chart.yaml chart/values.yaml",
@@ -59,7 +30,7 @@ await release5.check("packs deploy/ and integrations/", async () => {
   );
 });
 
-await release2.check("npm run binary builds an executable that serves without Node.js", async () => {
+await check("npm run binary builds an executable that serves without Node.js", async () => {
   // Build in a copy with linked dependencies, so that the checkout stays unchanged.
   const copy = `${workDir}/checkout`;
   mkdirSync(`${copy}/node_modules`, { recursive: true });

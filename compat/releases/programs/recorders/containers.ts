@@ -9,7 +9,7 @@ import { connectAsSuperuser } from "../support/servers.ts";
 import { createArchive } from "../support/storedData.ts";
 import type { Tree } from "../support/wireClient.ts";
 
-const ports = await reserveStoredPorts("release6");
+const ports = await reserveStoredPorts("recorded");
 
 /** Runs the containers, writes a znode through `port`, and returns the tree. */
 async function populate(containers: readonly CommandOptions[], port: number): Promise<Tree> {

@@ -1,8 +1,8 @@
 /* Records reference.json: the names in the checkout's docs/reference, and its alerts. */
 import { readFileSync } from "node:fs";
+import type { NameGroups, Reference } from "../support/baseline.ts";
 import { requireValue } from "../support/checks.ts";
 import { checkoutDir, run, writeFile } from "../support/processes.ts";
-import type { NameGroups, Reference } from "../support/storedData.ts";
 
 function read(path: string): string {
   return readFileSync(`${checkoutDir}/${path}`, "utf8");
@@ -111,8 +111,7 @@ const entryPoints: Reference["exports"] = {};
 for (const entry of ["zabra", "client", "testing", "protocol"]) {
   const types: NameGroups = {};
   for (const [kind, text] of splitSections(readPage(`javascript-api/${entry}`))) {
-    if (/^(Re-exports|Deprecated)/.test(kind))
-      for (const name of captureAll(text, /`(\w+)`/g)) types[name] ??= "";
+    if (kind === "Re-exports") for (const name of captureAll(text, /`(\w+)`/g)) types[name] ??= "";
     else
       for (const [heading, body] of splitSections(text, "###").filter(
         ([, item]) => !item.includes("does not export this name"),

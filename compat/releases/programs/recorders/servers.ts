@@ -21,7 +21,7 @@ import { createArchive } from "../support/storedData.ts";
 import { CreateMode, WireClient, type Session, type Tree } from "../support/wireClient.ts";
 
 const outputDir = process.argv[3];
-const ports = await reserveStoredPorts("release6");
+const ports = await reserveStoredPorts("recorded");
 
 function formatCommonSettings(serverPorts: ServerPorts): string {
   return `dataDir=./data

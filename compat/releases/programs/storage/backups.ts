@@ -1,6 +1,6 @@
 /* Stored backups and exports can still be restored, imported and exported. */
 import { cpSync, readdirSync, readFileSync } from "node:fs";
-import { assertMatches, release3, type Json } from "../support/checks.ts";
+import { assertMatches, check, type Json } from "../support/checks.ts";
 import { runSuccessfully, serve, workDir } from "../support/processes.ts";
 import { superCredentials, superDigestSetting } from "../support/servers.ts";
 import { extractArchive, readRecordedState, readServerTree } from "../support/storedData.ts";
@@ -59,7 +59,7 @@ const cases: [string, string[], RestoredTree][] = [
 ];
 
 for (const [description, args, expected] of cases)
-  await release3.check(description, async () => {
+  await check(description, async () => {
     const server = await serve([
       "--port",
       0,
@@ -93,7 +93,7 @@ for (const [description, args, expected] of cases)
     await server.stop();
   });
 
-await release3.check("starts from a copy of a backup with all metadata", async () => {
+await check("starts from a copy of a backup with all metadata", async () => {
   const [name] = readdirSync(`${workDir}/backups`);
   cpSync(`${workDir}/backups/${name}`, `${workDir}/copy`, { recursive: true });
   const server = await serve([
@@ -117,6 +117,6 @@ for (const [description, source] of [
   ["a backup", `backups/${readdirSync(`${workDir}/backups`)[0]}`],
   ["a snapshot", `zipped/${snapshot}`],
 ])
-  await release3.check(`exports the recorded lines from ${description}`, async () =>
+  await check(`exports the recorded lines from ${description}`, async () =>
     assertMatches(parseJsonLines((await runSuccessfully("export", source)).stdout), exported),
   );

@@ -3,7 +3,7 @@
  * logsInDataDir, lastMemberLog, mixedVariables, joinEnsemble and the header of a generated zoo.cfg.
  */
 import { appendFileSync, cpSync, rmSync } from "node:fs";
-import { assertMatches, release6 } from "../support/checks.ts";
+import { assertMatches, check } from "../support/checks.ts";
 import {
   canIsolateImagePaths,
   containerArguments,
@@ -24,13 +24,15 @@ import {
 import { assertTree, extractArchive, readRecordedState } from "../support/storedData.ts";
 import type { Tree } from "../support/wireClient.ts";
 
-const { twoVolumes, oneVolume, members } = readRecordedState("release6/containers");
+/** The directory in data/. The program runs once for each release that the recorders have written. */
+const release = process.argv[3];
+const { twoVolumes, oneVolume, members } = readRecordedState(`${release}/containers`);
 const bothVolumes: ConfluentVolume[] = ["data", "log"];
 let copyCount = 0;
 
 /** Returns a new copy of one service's stored volumes. */
 function extractVolumes(service: "twoVolumes" | "oneVolume" | "members"): string {
-  return `${extractArchive("release6/containers", `${workDir}/${++copyCount}`)}/${service}`;
+  return `${extractArchive(`${release}/containers`, `${workDir}/${++copyCount}`)}/${service}`;
 }
 
 async function assertServes(containers: readonly CommandOptions[], port: number, tree: Tree): Promise<void> {
@@ -46,7 +48,7 @@ async function runEntryPoint(container: CommandOptions): Promise<number | null> 
 }
 
 async function checkStandaloneVolumes(clientPort: number): Promise<void> {
-  await release6.check("serves the data in Confluent's two volumes", () =>
+  await check("serves the data in Confluent's two volumes", () =>
     assertServes(
       [prepareConfluentContainer(extractVolumes("twoVolumes"), 1, twoVolumes.variables, bothVolumes)],
       clientPort,
@@ -54,7 +56,7 @@ async function checkStandaloneVolumes(clientPort: number): Promise<void> {
     ),
   );
 
-  await release6.check("keeps using the logs in Confluent's data volume if a log volume is added", () =>
+  await check("keeps using the logs in Confluent's data volume if a log volume is added", () =>
     assertServes(
       [prepareConfluentContainer(extractVolumes("oneVolume"), 1, oneVolume.variables, bothVolumes)],
       clientPort,
@@ -66,22 +68,19 @@ async function checkStandaloneVolumes(clientPort: number): Promise<void> {
     ["logsInLogDir", "twoVolumes", "log/version-2", bothVolumes],
     ["logsInDataDir", "oneVolume", "data/version-2/log.1", ["data"]],
   ] as const)
-    await release6.check(
-      `accepts missing logs only with ${marker} or ZABRA_ACCEPT_MISSING_LOGS`,
-      async () => {
-        const directory = extractVolumes(service);
-        const start = (variables?: Environment): Promise<number | null> =>
-          runEntryPoint(
-            prepareConfluentContainer(directory, 1, { ...twoVolumes.variables, ...variables }, volumes),
-          );
-        rmSync(`${directory}/1/${logs}`, { recursive: true });
-        assertMatches(await start(), 0, "with the marker");
-        rmSync(`${directory}/1/data/${marker}`);
-        assertMatches([await start(), await start({ ZABRA_ACCEPT_MISSING_LOGS: "true" })], [2, 0]);
-      },
-    );
+    await check(`accepts missing logs only with ${marker} or ZABRA_ACCEPT_MISSING_LOGS`, async () => {
+      const directory = extractVolumes(service);
+      const start = (variables?: Environment): Promise<number | null> =>
+        runEntryPoint(
+          prepareConfluentContainer(directory, 1, { ...twoVolumes.variables, ...variables }, volumes),
+        );
+      rmSync(`${directory}/1/${logs}`, { recursive: true });
+      assertMatches(await start(), 0, "with the marker");
+      rmSync(`${directory}/1/data/${marker}`);
+      assertMatches([await start(), await start({ ZABRA_ACCEPT_MISSING_LOGS: "true" })], [2, 0]);
+    });
 
-  await release6.check("regenerates a stored zoo.cfg unless it was edited", async () => {
+  await check("regenerates a stored zoo.cfg unless it was edited", async () => {
     const ticks: string[] = [];
     for (const edit of ["", "tickTime=1234\n"]) {
       const directory = extractVolumes("twoVolumes");
@@ -104,52 +103,43 @@ function prepareMember(directory: string, id: number, variables?: Environment): 
 }
 
 async function checkMemberVolumes(clientPort: number): Promise<void> {
-  await release6.check(
-    "serves the data of Confluent's members, and keeps lastMemberLog current",
-    async () => {
-      const directory = extractVolumes("members");
-      await assertServes(
-        [1, 2].map((id) => prepareMember(directory, id)),
-        clientPort,
-        members.tree,
-      );
-      assertMatches(await runEntryPoint(prepareMember(directory, 1)), 0, "the next start");
-    },
-  );
+  await check("serves the data of Confluent's members, and keeps lastMemberLog current", async () => {
+    const directory = extractVolumes("members");
+    await assertServes(
+      [1, 2].map((id) => prepareMember(directory, id)),
+      clientPort,
+      members.tree,
+    );
+    assertMatches(await runEntryPoint(prepareMember(directory, 1)), 0, "the next start");
+  });
 
-  await release6.check(
-    "rejects a log that is newer than lastMemberLog until that file is deleted",
-    async () => {
-      const directory = extractVolumes("members");
-      const logs = `${directory}/1/datalog/version-2`;
-      cpSync(`${logs}/log.100000001`, `${logs}/log.100000009`);
-      assertMatches(await runEntryPoint(prepareMember(directory, 1)), 2, "with the file");
-      rmSync(`${directory}/1/data/lastMemberLog`);
-      assertMatches(await runEntryPoint(prepareMember(directory, 1)), 0, "without the file");
-    },
-  );
+  await check("rejects a log that is newer than lastMemberLog until that file is deleted", async () => {
+    const directory = extractVolumes("members");
+    const logs = `${directory}/1/datalog/version-2`;
+    cpSync(`${logs}/log.100000001`, `${logs}/log.100000009`);
+    assertMatches(await runEntryPoint(prepareMember(directory, 1)), 2, "with the file");
+    rmSync(`${directory}/1/data/lastMemberLog`);
+    assertMatches(await runEntryPoint(prepareMember(directory, 1)), 0, "without the file");
+  });
 
-  await release6.check("applies another image's port to existing data only with mixedVariables", async () => {
+  await check("applies another image's port to existing data only with mixedVariables", async () => {
     const directory = extractVolumes("members");
     assertMatches((await readGeneratedConfig(prepareMember(directory, 1))).clientPort, String(clientPort));
     rmSync(`${directory}/1/data/mixedVariables`);
     assertMatches((await readGeneratedConfig(prepareMember(directory, 1))).clientPort, "2181");
   });
 
-  await release6.check(
-    "lets standalone data join another image's ensemble only with joinEnsemble",
-    async () => {
-      const directory = extractVolumes("oneVolume");
-      const container = prepareMember(directory, 1, { ZOO_DATA_LOG_DIR: `${directory}/1/data` });
-      assertMatches(await runEntryPoint(container), 2, "without the file");
-      writeFile(`${directory}/1/data/joinEnsemble`, "");
-      assertMatches(await runEntryPoint(container), 0, "with the file");
-    },
-  );
+  await check("lets standalone data join another image's ensemble only with joinEnsemble", async () => {
+    const directory = extractVolumes("oneVolume");
+    const container = prepareMember(directory, 1, { ZOO_DATA_LOG_DIR: `${directory}/1/data` });
+    assertMatches(await runEntryPoint(container), 2, "without the file");
+    writeFile(`${directory}/1/data/joinEnsemble`, "");
+    assertMatches(await runEntryPoint(container), 0, "with the file");
+  });
 }
 
 if (canIsolateImagePaths()) {
-  const ports = await reserveStoredPorts("release6");
+  const ports = await reserveStoredPorts("recorded");
   await checkStandaloneVolumes(ports.clientPort);
   await checkMemberVolumes(ports.getMember(1).clientPort);
 }

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { assertMatches, release1, waitUntil, type Json } from "../support/checks.ts";
+import { assertMatches, check, waitUntil, type Json } from "../support/checks.ts";
 import { reserveStoredPorts } from "../support/ports.ts";
 import { run, serve, stopAll, workDir } from "../support/processes.ts";
 import { getMode } from "../support/servers.ts";
@@ -22,11 +22,11 @@ const standalone = readRecordedState("release1/standalone");
 const cwd = extractArchive("release1/standalone", `${workDir}/standalone`);
 const server = await serve(["zoo.cfg"], { cwd });
 
-await release1.check("opens the data directory of a killed standalone server", () => {
+await check("opens the data directory of a killed standalone server", () => {
   return assertUserTree(server.port, standalone, "tom:secret");
 });
 
-await release1.check("keeps ACLs, quotas and sequence numbers", async () => {
+await check("keeps ACLs, quotas and sequence numbers", async () => {
   const client = await WireClient.connect(server.port);
   assertMatches(
     [await getErrorCode(client.get("/acl/auth")), await getErrorCode(client.set("/acl/sasl", ""))],
@@ -40,7 +40,7 @@ await release1.check("keeps ACLs, quotas and sequence numbers", async () => {
   await client.close();
 });
 
-await release1.check("expires an abandoned session and deletes its ephemeral znode", async () => {
+await check("expires an abandoned session and deletes its ephemeral znode", async () => {
   const client = await WireClient.connect(server.port);
   await waitUntil(
     "/live/short to be deleted",
@@ -49,7 +49,7 @@ await release1.check("expires an abandoned session and deletes its ephemeral zno
   await client.close();
 });
 
-await release1.check("resumes a session with its ephemeral znodes", async () => {
+await check("resumes a session with its ephemeral znodes", async () => {
   await assertSession(server.port, standalone.sessions.long);
 });
 
@@ -63,7 +63,7 @@ for (const [newest, newerPattern] of [
   ["gz", /\.snappy$/],
   ["empty", /snapshot\.[^0].*\.gz$/],
 ] as const)
-  await release1.check(`recovers the tree from the ${newest} snapshot and the logs`, async () => {
+  await check(`recovers the tree from the ${newest} snapshot and the logs`, async () => {
     for (const name of readdirSync(`${trimmedDir}/data/version-2`))
       if (newerPattern.test(name)) rmSync(`${trimmedDir}/data/version-2/${name}`);
     // Use a copy, because the server may write new snapshots and logs.
@@ -98,14 +98,14 @@ for (const [command, directory] of [
   const names = readdirSync(`${dumpDir}/${directory}/version-2`)
     .map((name) => `${directory}/version-2/${name}`)
     .sort();
-  await release1.check(`zabra ${command} --json prints the recorded rows`, async () => {
+  await check(`zabra ${command} --json prints the recorded rows`, async () => {
     const rows = (await run([command, "--json", ...names], { cwd: dumpDir })).json();
     const [actual, before] = [groupByFile(rows), groupByFile(recordedRows)];
     for (const name of names.map((path) => basename(path))) assertMatches(actual[name], before[name], name);
   });
 }
 
-await release1.check("zabra txnlog and snapshot keep their text formats", async () => {
+await check("zabra txnlog and snapshot keep their text formats", async () => {
   const log = await run(["txnlog", "logs/version-2/log.1"], { cwd: dumpDir });
   assertMatches(
     /^\S+Z session 0x\w+ cxid \d+ zxid 0x\w+ create \/plain data 9 bytes "some text" acl cdrwa:world:anyone .*digest 0x\w+$/m.test(
@@ -146,7 +146,7 @@ const roles = await Promise.all(
   clientPorts.map((port) => waitUntil(`a role on port ${port}`, () => getMode(port))),
 );
 
-await release1.check("elects a leader in a later epoch and keeps the reconfigured roles", () => {
+await check("elects a leader in a later epoch and keeps the reconfigured roles", () => {
   assertMatches(roles.toSorted(), ["follower", "leader", "observer"]);
   assertMatches(roles[2], "observer");
   assertMatches(
@@ -157,11 +157,11 @@ await release1.check("elects a leader in a later epoch and keeps the reconfigure
 });
 
 for (const [i, port] of clientPorts.entries())
-  await release1.check(`serves the stored tree on member ${i + 1}`, () =>
+  await check(`serves the stored tree on member ${i + 1}`, () =>
     assertUserTree(port, ensemble, "super:secret"),
   );
 
-await release1.check("resumes a session on another member", async () => {
+await check("resumes a session on another member", async () => {
   const client = await WireClient.connect(clientPorts[0], {
     session: ensemble.sessions.long,
     timeoutMs: 600_000,

@@ -3,7 +3,7 @@
  * login file, and members.location.
  */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { assertMatches, release5, requireValue, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, requireValue, waitUntil } from "../support/checks.ts";
 import { containerArguments, prepareContainer, startContainer } from "../support/containers.ts";
 import { parsePort, reserveStoredPorts, type ServerPorts } from "../support/ports.ts";
 import { run, serve, stopAll, workDir, writeFile, type Arguments } from "../support/processes.ts";
@@ -31,7 +31,7 @@ async function assertState(port: number, { tree, session }: { tree: Tree; sessio
 
 const server = await serveMonitored(`${workDir}/lone`, ports);
 
-await release5.check("serves the stored tree and session of a standalone server", () =>
+await check("serves the stored tree and session of a standalone server", () =>
   assertState(server.port, standalone),
 );
 
@@ -53,7 +53,7 @@ for (const args of [
   ["import", "export.jsonl"],
   ["restore", `backups/${newer}`, "--path", "/app"],
 ])
-  await release5.check(`${args[0]} writes stored data to ZABRA_CONNECT_STRING`, async () => {
+  await check(`${args[0]} writes stored data to ZABRA_CONNECT_STRING`, async () => {
     const { code, stderr } = await run([...args, "--yes", "--auth", `digest:${superCredentials}`], { env });
     assertMatches(code, 0, stderr);
     const client = await connectAsSuperuser(server.port);
@@ -66,7 +66,7 @@ for (const args of [
     await client.close();
   });
 
-await release5.check("lists and deletes backups of two different histories", async () => {
+await check("lists and deletes backups of two different histories", async () => {
   const { code, stdout } = await run(["backup", "backups", "--list"]);
   assertMatches(
     [
@@ -101,20 +101,20 @@ function getMemberMode({ clientPort }: ServerPorts): Promise<string | undefined>
 
 const members = [await startMember(1)];
 
-await release5.check("serves reads without a quorum based on committedZxid", () =>
+await check("serves reads without a quorum based on committedZxid", () =>
   waitUntil("read-only mode", async () => (await getMemberMode(members[0])) === "read-only"),
 );
 
 members.push(await startMember(2));
 
-await release5.check("elects a leader with two members whose directoryId matches", () =>
+await check("elects a leader with two members whose directoryId matches", () =>
   assertState(members[0].clientPort, ensemble),
 );
 
 members.push(await startMember(3));
 
 for (const sid of [2, 3])
-  await release5.check(`serves the stored tree and session on member ${sid}`, () =>
+  await check(`serves the stored tree and session on member ${sid}`, () =>
     assertState(ports.getMember(sid).clientPort, ensemble),
   );
 
@@ -137,7 +137,7 @@ const observer = await serve(
 );
 const observerPort = Number(new URL(observer.ready.console).port);
 
-await release5.check("zabra observe resumes and authenticates with its login file", async () => {
+await check("zabra observe resumes and authenticates with its login file", async () => {
   const observerCredentials = readFileSync(`${workDir}/observed/login`, "utf8").trim();
   const getStatus = async (command: string, credentials?: string) =>
     (await sendHttp(observerPort, `/commands/${command}`, { credentials })).status;
@@ -154,7 +154,7 @@ await release5.check("zabra observe resumes and authenticates with its login fil
   assertMatches((await client.get("/app/own")).stat, ensemble.tree["/app/own"].stat);
 });
 
-await release5.check("zabra observe reports its state and ACL counts when it stops", async () => {
+await check("zabra observe reports its state and ACL counts when it stops", async () => {
   await observer.stop();
   const last = await waitUntil("the last line", () => observer.log.find((entry) => entry.end === "stopped"));
   assertMatches(
@@ -165,7 +165,7 @@ await release5.check("zabra observe reports its state and ACL counts when it sto
 
 await stopAll([server, ...members], "SIGKILL");
 
-await release5.check("a member with replaced logs needs `initialize` to form a quorum", async () => {
+await check("a member with replaced logs needs `initialize` to form a quorum", async () => {
   for (const name of readdirSync(`${workDir}/copied/1/logs/version-2`))
     rmSync(`${workDir}/copied/1/logs/version-2/${name}`);
   const pair = [await startMember(1, "copied"), await startMember(2, "copied")];
@@ -186,7 +186,7 @@ await release5.check("a member with replaced logs needs `initialize` to form a q
 
 const variables = { ...volume.variables, ZABRA_REPLICAS_FILE: `${workDir}/replicas` };
 
-await release5.check("starts a container whose address matches members.location", async () => {
+await check("starts a container whose address matches members.location", async () => {
   const { stop } = await startContainer(`${workDir}/volumes`, 1, variables);
   try {
     await assertTree(ports.getMember(1).clientPort, volume.tree);
@@ -195,7 +195,7 @@ await release5.check("starts a container whose address matches members.location"
   }
 });
 
-await release5.check("requires ZABRA_ADOPT_VOLUMES for volumes from another address", async () => {
+await check("requires ZABRA_ADOPT_VOLUMES for volumes from another address", async () => {
   const moved = {
     ...variables,
     ZOO_SERVERS: `server.1=${ports.getMemberAddress(0)}`,

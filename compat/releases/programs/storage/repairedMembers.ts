@@ -1,6 +1,6 @@
 /* An ensemble with a repaired member and a membership newer than zoo.cfg, its backups, and a new repair. */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { assertMatches, release4, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { reserveStoredPorts } from "../support/ports.ts";
 import { run, serve, stopAll, workDir, type ServerProcess } from "../support/processes.ts";
 import {
@@ -30,25 +30,25 @@ function listQuarantineDirs(sid: number): string[] {
 
 const [quarantineDir] = listQuarantineDirs(1);
 
-await release4.check("zabra doctor reports a repaired member as healthy", async () => {
+await check("zabra doctor reports a repaired member as healthy", async () => {
   const { code, stdout, stderr } = await run(["doctor", "1/data", "--json"]);
   assertMatches([code, JSON.parse(stdout).healthy], [0, true], `${stdout}${stderr}`);
 });
 
 const servers = await serveEnsemble(workDir, ports);
 
-await release4.check("prefers the stored membership to the one in zoo.cfg", () => {
+await check("prefers the stored membership to the one in zoo.cfg", () => {
   assertMatches(servers.map(({ role }) => role).sort(), ["follower", "follower", "leader"]);
 });
 
 for (const [i, { port }] of servers.entries())
-  await release4.check(`serves the stored tree on member ${i + 1}`, () => assertTree(port, tree));
+  await check(`serves the stored tree on member ${i + 1}`, () => assertTree(port, tree));
 
-await release4.check("resumes a session on the repaired member", async () => {
+await check("resumes a session on the repaired member", async () => {
   await assertSession(servers[0].port, sessions.long);
 });
 
-await release4.check("keeps the repair count and the quarantined files", async () => {
+await check("keeps the repair count and the quarantined files", async () => {
   assertMatches(
     [
       await readMetric(1, "zabra_repairs"),
@@ -67,7 +67,7 @@ for (const [description, backup, data] of [
   ["a backup of an observer", `backups/${older}`, "first"],
   ["the newest backup in a directory", "backups", "second"],
 ] as const)
-  await release4.check(`restores ${description}`, async () => {
+  await check(`restores ${description}`, async () => {
     const client = await connectAsSuperuser(servers[0].port);
     await client.delete("/app/own");
     const { code, stderr } = await run(["restore", backup, "--yes", ...serverArgs]);
@@ -81,7 +81,7 @@ for (const [description, backup, data] of [
     });
   });
 
-await release4.check("backup --keep --quiet silently deletes the oldest stored backup", async () => {
+await check("backup --keep --quiet silently deletes the oldest stored backup", async () => {
   const { code, stdout, stderr } = await run([
     "backup",
     "backups",
@@ -117,7 +117,7 @@ function getReadiness(): Promise<HttpResponse> {
 
 const started = [await startMember(2)];
 
-await release4.check("reports corrupt data in /readyz and zabra_health_code", async () => {
+await check("reports corrupt data in /readyz and zabra_health_code", async () => {
   await waitUntil("the corruption to be reported", async () =>
     (await getReadiness()).json.codes.includes("damaged"),
   );
@@ -129,7 +129,7 @@ await release4.check("reports corrupt data in /readyz and zabra_health_code", as
 
 started.push(...(await Promise.all([1, 3].map(startMember))));
 
-await release4.check("repairs a corrupt member once the others elect a leader", async () => {
+await check("repairs a corrupt member once the others elect a leader", async () => {
   await waitUntil(
     "a repair",
     async () => (await getReadiness()).status === 200 && (await readMetric(2, "zabra_repairs")) === 1,

@@ -1,6 +1,6 @@
 /* Data directories that were restored over HTTP, with their snapshots and audit logs. */
 import { copyFileSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
-import { assertMatches, release2 } from "../support/checks.ts";
+import { assertMatches, check, checkOrAbort } from "../support/checks.ts";
 import { reserveStoredPorts } from "../support/ports.ts";
 import { run, serve, stopAll, workDir } from "../support/processes.ts";
 import { findMember, sendHttp, serveEnsemble, serveMonitored, superCredentials } from "../support/servers.ts";
@@ -12,31 +12,29 @@ const standalone = readRecordedState("release2/standalone");
 const cwd = extractArchive("release2/standalone", `${workDir}/standalone`);
 const storedAuditLog = readFileSync(`${cwd}/audit/audit.log`, "utf8");
 
-const server = await release2.checkOrAbort("starts a restored server with a handwritten zoo.cfg", () =>
+const server = await checkOrAbort("starts a restored server with a handwritten zoo.cfg", () =>
   serveMonitored(cwd, ports),
 );
 
-await release2.check("serves the restored tree and later writes", () =>
-  assertTree(server.port, standalone.tree),
-);
+await check("serves the restored tree and later writes", () => assertTree(server.port, standalone.tree));
 
-await release2.check("resumes a session that began after the restore", () =>
+await check("resumes a session that began after the restore", () =>
   assertSession(server.port, standalone.sessions.long),
 );
 
-await release2.check("appends to the stored audit log", () => {
+await check("appends to the stored audit log", () => {
   const actual = readFileSync(`${cwd}/audit/audit.log`, "utf8");
   assertMatches([actual.startsWith(storedAuditLog), actual.length > storedAuditLog.length], [true, true]);
 });
 
-await release2.check("authorizes snapshots with the stored ACL of the root", async () => {
+await check("authorizes snapshots with the stored ACL of the root", async () => {
   const statuses = [undefined, "ann:secret", superCredentials].map(
     async (credentials) => (await sendHttp(server.adminPort, "/commands/snapshot", { credentials })).status,
   );
   assertMatches(await Promise.all(statuses), [401, 403, 200]);
 });
 
-await release2.check("restores a stored snapshot over HTTP", async () => {
+await check("restores a stored snapshot over HTTP", async () => {
   const body = readFileSync(`${cwd}/backup.gz`);
   const { status, text } = await sendHttp(server.adminPort, "/commands/restore", {
     credentials: superCredentials,
@@ -49,7 +47,7 @@ await release2.check("restores a stored snapshot over HTTP", async () => {
 
 await server.stop();
 
-await release2.check("starts from a stored snapshot in a new directory", async () => {
+await check("starts from a stored snapshot in a new directory", async () => {
   const { code, stdout } = await run(["snapshot", `${cwd}/backup.gz`]);
   const zxid = /last processed zxid 0x(\w+)$/.exec(stdout.trim())?.[1];
   assertMatches([code, `0x${zxid}`], [0, standalone.backup.zxid]);
@@ -60,7 +58,7 @@ await release2.check("starts from a stored snapshot in a new directory", async (
   await restored.stop();
 });
 
-await release2.check("zabra txnlog and snapshot keep the fields of each kind of row", async () => {
+await check("zabra txnlog and snapshot keep the fields of each kind of row", async () => {
   const logs = readdirSync(`${cwd}/logs/version-2`).map((name) => `${cwd}/logs/version-2/${name}`);
   const rows = [
     ...(await run(["txnlog", "--json", ...logs])).json(),
@@ -87,21 +85,21 @@ await release2.check("zabra txnlog and snapshot keep the fields of each kind of 
 
 const ensemble = readRecordedState("release2/ensemble");
 
-const servers = await release2.checkOrAbort("starts an ensemble that was restored through its leader", () =>
+const servers = await checkOrAbort("starts an ensemble that was restored through its leader", () =>
   serveEnsemble(extractArchive("release2/ensemble"), ports),
 );
 
 const follower = findMember(servers, "follower");
 
-await release2.check("serves the restored tree on all members", () =>
+await check("serves the restored tree on all members", () =>
   Promise.all(servers.map(({ port }) => assertTree(port, ensemble.tree))),
 );
 
-await release2.check("resumes a session in the ensemble", () =>
+await check("resumes a session in the ensemble", () =>
   assertSession(servers[1].port, ensemble.sessions.long),
 );
 
-await release2.check("does not restore a follower separately", async () => {
+await check("does not restore a follower separately", async () => {
   const { status, json } = await sendHttp(follower.adminPort, "/commands/restore", {
     credentials: superCredentials,
     method: "POST",

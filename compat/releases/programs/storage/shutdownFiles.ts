@@ -1,9 +1,9 @@
 /*
- * The data of release 6, and the files that let a member vote although its log directory has changed:
+ * The data of servers and tools, and the files that let a member vote although its log directory has changed:
  * newestLog after a crash, and finalSnapshot.* and currentEpoch.tmp after a graceful shutdown.
  */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { assertMatches, release6, waitUntil } from "../support/checks.ts";
+import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { startContainer } from "../support/containers.ts";
 import { parsePort, reserveStoredPorts } from "../support/ports.ts";
 import {
@@ -26,9 +26,11 @@ import {
 import { assertSession, assertTree, extractArchive, readRecordedState } from "../support/storedData.ts";
 import { WireClient, type Session, type Tree, type Znode } from "../support/wireClient.ts";
 
-const ports = await reserveStoredPorts("release6");
-extractArchive("release6/servers");
-const { standalone, ensemble, stopped, volume } = readRecordedState("release6/servers");
+/** The directory in data/. The program runs once for each release that the recorders have written. */
+const release = process.argv[3];
+const ports = await reserveStoredPorts("recorded");
+extractArchive(`${release}/servers`);
+const { standalone, ensemble, stopped, volume } = readRecordedState(`${release}/servers`);
 
 function copyMembers(source: string, target: string): void {
   for (const sid of [1, 2, 3])
@@ -81,7 +83,7 @@ function assertOwnsEphemeral(port: number, session: Session): Promise<void> {
 
 const server = await serve(["zoo.cfg"], { cwd: `${workDir}/standalone` });
 
-await release6.check("serves the stored tree and session of a standalone server", async () => {
+await check("serves the stored tree and session of a standalone server", async () => {
   await assertTree(server.port, standalone.tree);
   await assertOwnsEphemeral(server.port, standalone.session);
 });
@@ -93,7 +95,7 @@ for (const [description, args, tree] of [
   ["a backup of a stopped member", ["restore", `backups/${backups[1]}`, "--path", "/app"], stopped.tree],
   ["a compressed backup", ["restore", `backups/${backups[2]}`, "--path", "/app"], ensemble.tree],
 ] as const)
-  await release6.check(`writes ${description} to a server`, async () => {
+  await check(`writes ${description} to a server`, async () => {
     await runSuccessfully(
       ...args,
       "--yes",
@@ -114,7 +116,7 @@ for (const [description, args, tree] of [
 
 await server.stop("SIGKILL");
 
-await release6.check("lists the stored backups as intact", async () => {
+await check("lists the stored backups as intact", async () => {
   const { stdout } = await runSuccessfully("backup", "backups", "--list");
   assertMatches(
     [backups.filter((name) => !stdout.includes(name)), /INCOMPLETE|CORRUPT/.test(stdout)],
@@ -124,12 +126,12 @@ await release6.check("lists the stored backups as intact", async () => {
 });
 
 await withMembers(".", [1, 2, 3], async () => {
-  await release6.check("serves the stored tree and session of a killed ensemble", async () => {
+  await check("serves the stored tree and session of a killed ensemble", async () => {
     await assertQuorum([1, 2, 3], ensemble.tree);
     await assertOwnsEphemeral(ports.getMember(1).clientPort, ensemble.session);
   });
 
-  await release6.check("zabra observe resumes from its stored directory", async () => {
+  await check("zabra observe resumes from its stored directory", async () => {
     const credentials = readFileSync(`${workDir}/observed/login`, "utf8").trim();
     const options = "--data-dir observed --port 0 --admin-port 0 --admin-servers none".split(" ");
     const observer = await serve(["observe", `127.0.0.1:${ports.getMember(1).clientPort}`, ...options], {
@@ -142,13 +144,13 @@ await withMembers(".", [1, 2, 3], async () => {
   });
 });
 
-await release6.check("starts a container on the stored volumes", async () => {
+await check("starts a container on the stored volumes", async () => {
   const variables = { ...volume.variables, ZABRA_REPLICAS_FILE: `${workDir}/replicas` };
   const container = await startContainer(`${workDir}/volumes`, 1, variables);
   await killAfter([container], assertTree(ports.getMember(1).clientPort, volume.tree));
 });
 
-await release6.check("members without directoryId vote if their logs end with newestLog", async () => {
+await check("members without directoryId vote if their logs end with newestLog", async () => {
   for (const sid of [1, 2]) rmSync(`${workDir}/withoutId/${sid}/logs/version-2/directoryId`);
   await withMembers("withoutId", [1, 2], () => assertQuorum([1, 2], ensemble.tree));
 });
@@ -166,7 +168,7 @@ async function getBackupExitCode(directory: string): Promise<number | null> {
   ).code;
 }
 
-await release6.check("backup --from fails if --logs lacks the log that newestLog names", async () => {
+await check("backup --from fails if --logs lacks the log that newestLog names", async () => {
   const member = "withoutNewestLog/1";
   assertMatches(await getBackupExitCode(member), 0, "with the log");
   const newestLog = readFileSync(`${workDir}/${member}/data/version-2/newestLog`, "utf8").trim();
@@ -174,19 +176,19 @@ await release6.check("backup --from fails if --logs lacks the log that newestLog
   assertMatches(await getBackupExitCode(member), 1, "without the log");
 });
 
-await release6.check("backup --from fails if a standalone server's --logs is empty", async () => {
+await check("backup --from fails if a standalone server's --logs is empty", async () => {
   emptyLogDirectory("standalone");
   assertMatches(await getBackupExitCode("standalone"), 2);
 });
 
-await release6.check("reports possibleDataLoss if logs are missing after a crash", async () => {
+await check("reports possibleDataLoss if logs are missing after a crash", async () => {
   emptyLogDirectory("withoutNewestLog/2");
   await withMembers("withoutNewestLog", [2], () =>
     waitUntil("the field", async () => (await getReadiness(2)).json.possibleDataLoss === true),
   );
 });
 
-await release6.check("is not ready in read-only mode without local sessions", () =>
+await check("is not ready in read-only mode without local sessions", () =>
   withMembers("withoutNewestLog", [3], async () => {
     await waitUntil(
       "read-only mode",
@@ -200,25 +202,22 @@ await release6.check("is not ready in read-only mode without local sessions", ()
   }),
 );
 
-await release6.check("serves the stored tree after a graceful shutdown", () =>
+await check("serves the stored tree after a graceful shutdown", () =>
   withMembers("stopped", [1, 3], () => assertQuorum([1, 3], stopped.tree)),
 );
 
 // Member 3 has no final snapshot, because its last regular snapshot is at the zxid of the shutdown.
-await release6.check("members without logs vote after a graceful shutdown, and lose nothing", async () => {
+await check("members without logs vote after a graceful shutdown, and lose nothing", async () => {
   for (const sid of [2, 3]) emptyLogDirectory(`withoutLogs/${sid}`);
   await withMembers("withoutLogs", [2, 3], () => assertQuorum([2, 3], stopped.tree));
 });
 
-await release6.check(
-  "keeps a final snapshot that `initialize` overrides as unused-snapshot.<zxid>",
-  async () => {
-    emptyLogDirectory("initialized/1");
-    writeFile(`${workDir}/initialized/1/data/initialize`, "");
-    await withMembers("initialized", [1], () =>
-      waitUntil("the file", () =>
-        existsSync(`${workDir}/initialized/1/data/version-2/unused-snapshot.100000017`),
-      ),
-    );
-  },
-);
+await check("keeps a final snapshot that `initialize` overrides as unused-snapshot.<zxid>", async () => {
+  emptyLogDirectory("initialized/1");
+  writeFile(`${workDir}/initialized/1/data/initialize`, "");
+  await withMembers("initialized", [1], () =>
+    waitUntil("the file", () =>
+      existsSync(`${workDir}/initialized/1/data/version-2/unused-snapshot.100000017`),
+    ),
+  );
+});

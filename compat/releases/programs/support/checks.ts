@@ -1,4 +1,4 @@
-/* Declares checks by the release that introduced them, and provides their assertions. */
+/* Runs the checks of a program, and provides their assertions. */
 import { spawnSync } from "node:child_process";
 import { networkInterfaces } from "node:os";
 import { inspect } from "node:util";
@@ -17,44 +17,29 @@ export function scaleTimeout(timeoutMs: number): number {
   return Math.round(timeoutMs * getLoadFactor());
 }
 
-export class Release {
-  readonly name: string;
-
-  constructor(name: string) {
-    this.name = name;
-  }
-
-  /** Checks a behavior that this release introduced. A failure does not stop the program. */
-  async check(title: string, body: () => unknown): Promise<void> {
-    await this.checkOrAbort(title, body).catch(() => undefined);
-  }
-
-  /** Like `check`, for a step that later checks depend on: returns its result, or rethrows its error. */
-  async checkOrAbort<T>(title: string, body: () => T | Promise<T>): Promise<T> {
-    const label = `${process.argv[2]} (${this.name}): ${title}`;
-    let timer: NodeJS.Timeout | undefined;
-    const timeout = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(new Error("timed out")), scaleTimeout(checkTimeoutMs));
-    });
-    try {
-      const result = await Promise.race([body(), timeout]);
-      pass(label);
-      return result;
-    } catch (error) {
-      fail(String(error).replace(/\s+/g, " "), `${label}: `);
-      throw error;
-    } finally {
-      clearTimeout(timer);
-    }
-  }
+/** Runs a check. A failure does not stop the program. */
+export async function check(title: string, body: () => unknown): Promise<void> {
+  await checkOrAbort(title, body).catch(() => undefined);
 }
 
-export const release1 = new Release("release1");
-export const release2 = new Release("release2");
-export const release3 = new Release("release3");
-export const release4 = new Release("release4");
-export const release5 = new Release("release5");
-export const release6 = new Release("release6");
+/** Like `check`, for a step that later checks depend on: returns its result, or rethrows its error. */
+export async function checkOrAbort<T>(title: string, body: () => T | Promise<T>): Promise<T> {
+  const label = `${process.argv.slice(2).join(" ")}: ${title}`;
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error("timed out")), scaleTimeout(checkTimeoutMs));
+  });
+  try {
+    const result = await Promise.race([body(), timeout]);
+    pass(label);
+    return result;
+  } catch (error) {
+    fail(String(error).replace(/\s+/g, " "), `${label}: `);
+    throw error;
+  } finally {
+    clearTimeout(timer);
+  }
+}
 
 /**
  * Asserts that `actual` has every property and value of `expected`. Objects may have gained properties, so

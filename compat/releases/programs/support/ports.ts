@@ -51,7 +51,8 @@ const storedBasePorts = {
   release2: 28400,
   release4: 27630,
   release5: 27700,
-  release6: 27800,
+  /** Release 6 and all later ones. */
+  recorded: 27800,
 };
 
 /**

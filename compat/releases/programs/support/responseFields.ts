@@ -1,6 +1,6 @@
 /* Reduces monitoring responses to their field names, types and labels, in the format of the recordings. */
+import { splitNames } from "./baseline.ts";
 import { sendFourLetter, sendHttp, type MonitoredServer } from "./servers.ts";
-import { splitNames } from "./storedData.ts";
 import { CreateMode, WireClient } from "./wireClient.ts";
 
 /** Fields by command or metric name. */

@@ -1,14 +1,10 @@
 /* Writes and reads the files in data/, and compares servers with the recorded state. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync } from "node:fs";
-import { assertMatches, release5, release6, type Json, type Release } from "./checks.ts";
+import { assertMatches, type Json } from "./checks.ts";
 import { checkoutDir, run, workDir, writeFile } from "./processes.ts";
 import { connectAsSuperuser, superCredentials } from "./servers.ts";
 import { WireClient, type Session, type Tree } from "./wireClient.ts";
-
-export function readStoredText(path: string): string {
-  return readFileSync(`data/${path}`, "utf8");
-}
 
 /** Writes entries of the working directory to `<path>.tgz`, and what clients saw to `<path>.json`. */
 export async function createArchive(path: string, entries: readonly string[], state: object): Promise<void> {
@@ -27,7 +23,7 @@ export function extractArchive(name: string, directory = workDir): string {
 
 /** Reads `<name>.json`, the trees and sessions that a client saw before the archive was created. */
 export function readRecordedState(name: string): Json {
-  return JSON.parse(readStoredText(`${name}.json`), (key, value) => {
+  return JSON.parse(readFileSync(`data/${name}.json`, "utf8"), (key, value) => {
     // As in ZooKeeper, every startup rewrites the configuration znode.
     if (key === "/zookeeper/config") delete value.stat.mtime;
     return value;
@@ -63,40 +59,4 @@ export async function assertSession(
   const client = await WireClient.connect(port, { session, timeoutMs: 600_000 });
   assertMatches([client.session.id, await client.ephemerals()], [session.id, session.ephemerals]);
   client.disconnect();
-}
-
-/** Space-separated names by group, such as metric names by type. */
-export type NameGroups = Record<string, string>;
-
-export interface Reference {
-  settings: NameGroups;
-  aliases: Record<string, string>;
-  options: NameGroups;
-  commands: NameGroups;
-  metrics: NameGroups;
-  exports: Record<string, { values: string; types: string; members: NameGroups }>;
-  chart: NameGroups;
-  alerts: NameGroups;
-  /** The setting behind each variable of another image, by image. Release 5 has none. */
-  imageVariables?: Record<string, Record<string, string>>;
-}
-
-/** Returns the names that a release documented in docs/reference. */
-export function readReference({ name }: Release): Reference {
-  return JSON.parse(readStoredText(`${name}/reference.json`));
-}
-
-export const documentedReleases = [release5, release6].map((release) => ({
-  release,
-  reference: readReference(release),
-}));
-
-export function splitNames(list: string): string[] {
-  return list.split(" ").filter(Boolean);
-}
-
-export function flattenGroups(groups: NameGroups): [name: string, group: string][] {
-  return Object.entries(groups).flatMap(([group, list]) =>
-    splitNames(list).map((name): [string, string] => [name, group]),
-  );
 }

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { request, type OutgoingHttpHeaders } from "node:http";
 import { findFreePort, findFreePortRange } from "../../../../test/harness/freePorts.ts";
-import { assertMatches, release3, waitUntil, type Json } from "../support/checks.ts";
+import { assertMatches, check, waitUntil, type Json } from "../support/checks.ts";
 import { run, serve, zabraPath, type Arguments, type ServerProcess } from "../support/processes.ts";
 import { CreateMode, getErrorCode, waitForDisconnect, WireClient } from "../support/wireClient.ts";
 
@@ -32,7 +32,7 @@ async function call(control: string, route: string, body?: object): Promise<[num
   return [response.status, await response.json()];
 }
 
-await release3.check("prints only its addresses and exits with code 0 on a signal", async () => {
+await check("prints only its addresses and exits with code 0 on a signal", async () => {
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     const server = await startDevServer();
     const { connectString, control, ready, log } = server;
@@ -49,7 +49,7 @@ await release3.check("prints only its addresses and exits with code 0 on a signa
   }
 });
 
-await release3.check("exits with code 0 when its stdin pipe closes", async () => {
+await check("exits with code 0 when its stdin pipe closes", async () => {
   const child = spawn(process.execPath, [zabraPath, "dev"], { stdio: ["pipe", "pipe", "ignore"] });
   await once(child.stdout, "data");
   assertMatches(child.exitCode, null, "the exit code before");
@@ -57,7 +57,7 @@ await release3.check("exits with code 0 when its stdin pipe closes", async () =>
   assertMatches((await once(child, "exit"))[0], 0);
 });
 
-await release3.check("accepts the ensemble, port, clock, chaos and -D options", async () => {
+await check("accepts the ensemble, port, clock, chaos and -D options", async () => {
   const firstPort = await findFreePortRange(2, [0]);
   const server = await startDevServer(
     "--servers",
@@ -80,7 +80,7 @@ await release3.check("accepts the ensemble, port, clock, chaos and -D options", 
   assertMatches(await server.stop(), 0);
 });
 
-await release3.check("requires a token for remote hosts and web pages", async () => {
+await check("requires a token for remote hosts and web pages", async () => {
   const getStatus = (control: string, headers: OutgoingHttpHeaders) =>
     new Promise((resolve) =>
       request(`${control}/servers`, { headers }, (response) => resolve(response.resume().statusCode)).end(),
@@ -120,7 +120,7 @@ async function listPaths(): Promise<string[]> {
   return Object.keys(await callSuccessfully("GET /tree"));
 }
 
-await release3.check("lists, disconnects and expires sessions", async () => {
+await check("lists, disconnects and expires sessions", async () => {
   const client = await WireClient.connect(server.port, { timeoutMs: 8000 });
   const { id } = client.session;
   await client.create("/mine", "", { flags: CreateMode.ephemeral });
@@ -144,7 +144,7 @@ await release3.check("lists, disconnects and expires sessions", async () => {
   assertMatches(await callSuccessfully("GET /sessions"), []);
 });
 
-await release3.check("injects, lists and clears faults", async () => {
+await check("injects, lists and clears faults", async () => {
   const spec = {
     do: "error",
     code: "ConnectionLoss",
@@ -173,7 +173,7 @@ await release3.check("injects, lists and clears faults", async () => {
   await client.close();
 });
 
-await release3.check("loads, checkpoints, rolls back and resets the tree", async () => {
+await check("loads, checkpoints, rolls back and resets the tree", async () => {
   const tree = { "/a/b": "text", "/a/c": { base64: "AAH/" }, "/d": { data: "x" } };
   await callSuccessfully("PUT /tree", tree);
   assertMatches(await callSuccessfully("GET /tree?path=/"), {
@@ -199,7 +199,7 @@ await release3.check("loads, checkpoints, rolls back and resets the tree", async
   await client.close();
 });
 
-await release3.check("advances the clock and reports every kind of event", async () => {
+await check("advances the clock and reports every kind of event", async () => {
   const { n } = (await callSuccessfully("GET /events")).at(-1);
   const [client, other] = [
     await WireClient.connect(server.port, { timeoutMs: 6000 }),
@@ -235,7 +235,7 @@ await release3.check("advances the clock and reports every kind of event", async
   assertMatches(typeof events[0].atMs, "number");
 });
 
-await release3.check("rejects invalid requests with a 4xx status and an error", async () => {
+await check("rejects invalid requests with a 4xx status and an error", async () => {
   const invalidRequests: [string, number, object?][] = [
     ["GET /nonsense", 404],
     ["GET /reset", 405],
@@ -250,7 +250,7 @@ await release3.check("rejects invalid requests with a 4xx status and an error", 
   }
 });
 
-await release3.check("stops, pauses and isolates the members of an ensemble", async () => {
+await check("stops, pauses and isolates the members of an ensemble", async () => {
   const ensemble = await startDevServer("--servers", 3);
   const listServers = async (): Promise<Json[]> => (await ensemble.call("GET /servers"))[1];
   const waitForLeader = () =>
@@ -288,7 +288,7 @@ const ops =
   "create delete set get exists children multi connect ping close sync get-acl " +
   "set-acl watch unwatch auth ephemerals reconfig who-am-i";
 
-await release3.check("accepts every operation in a fault's filter", async () => {
+await check("accepts every operation in a fault's filter", async () => {
   for (const op of ops.split(" "))
     await callSuccessfully("POST /faults", {
       do: "delay",
@@ -320,13 +320,13 @@ function isConnectionLoss(outcome: number | string): boolean {
   return outcome === "connection lost";
 }
 
-await release3.check("lose-reply applies the request and disconnects", async () => {
+await check("lose-reply applies the request and disconnects", async () => {
   const { outcome, isCreated } = await createWithFault({ do: "lose-reply" });
   assertMatches([isConnectionLoss(outcome), isCreated], [true, true]);
 });
 
 for (const kind of ["drop-request", "reset"])
-  await release3.check(`${kind} disconnects without applying the request`, async () => {
+  await check(`${kind} disconnects without applying the request`, async () => {
     const { outcome, isCreated } = await createWithFault({ do: kind });
     assertMatches([isConnectionLoss(outcome), isCreated], [true, false]);
   });
@@ -336,7 +336,7 @@ for (const [code, number] of [
   ["SessionExpired", -112],
   [-4, -4],
 ] as const)
-  await release3.check(`error returns ${code} without applying the request`, async () =>
+  await check(`error returns ${code} without applying the request`, async () =>
     assertMatches(await createWithFault({ do: "error", code }), { outcome: number, isCreated: false }),
   );
 
@@ -344,12 +344,12 @@ for (const [kind, overrides] of [
   ["delay", {}],
   ["slow-disk", { on: {} }],
 ] as const)
-  await release3.check(`${kind} applies the request late`, async () => {
+  await check(`${kind} applies the request late`, async () => {
     const { outcome, isCreated, ms } = await createWithFault({ do: kind, ms: 300, ...overrides });
     assertMatches([outcome, isCreated, ms >= 300], [0, true, true]);
   });
 
-await release3.check("delay-event delivers a watch event late", async () => {
+await check("delay-event delivers a watch event late", async () => {
   await callSuccessfully("POST /reset");
   const client = await WireClient.connect(server.port);
   await client.create("/a", "");
@@ -362,7 +362,7 @@ await release3.check("delay-event delivers a watch event late", async () => {
   assertMatches([event.path, performance.now() - startMs >= 298], ["/a", true]);
 });
 
-await release3.check("silence keeps the connection open without replying", async () => {
+await check("silence keeps the connection open without replying", async () => {
   await callSuccessfully("POST /reset");
   const client = await WireClient.connect(server.port);
   await callSuccessfully("POST /faults", { do: "silence", on: { session: client.session.id } });
@@ -376,7 +376,7 @@ await release3.check("silence keeps the connection open without replying", async
   );
 });
 
-await release3.check("full-disk blocks writes until the fault is cleared", async () => {
+await check("full-disk blocks writes until the fault is cleared", async () => {
   await callSuccessfully("POST /reset");
   const client = await WireClient.connect(server.port);
   await callSuccessfully("POST /faults", { do: "full-disk" });
