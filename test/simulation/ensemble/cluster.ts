@@ -8,7 +8,7 @@ import type { Mutant } from "./mutants/mutant.ts";
 import { toHex, type ViolationReporter } from "./oracles/reporter.ts";
 import { findSplitBrain } from "./oracles/splitBrain.ts";
 import type { ProcessDeps } from "./processInterfaces.ts";
-import { currentRelease, type Release } from "./release.ts";
+import type { Release } from "./release.ts";
 import type { Settings } from "./settings.ts";
 import type { SimulatedNetwork, SimulatedSocket } from "./simulatedNetwork.ts";
 import type { SimulatedProcess } from "./simulatedProcess.ts";
@@ -162,8 +162,7 @@ export class Cluster {
     const process = release.createProcess(options, disk, this.#deps, random);
     const closeLearner = process.closeLearner.bind(process);
     process.closeLearner = (handler) => {
-      // The previous release counts uncommitted proposals toward the limit, and has no `totalBytes`.
-      const lagBytes = release === currentRelease ? getLagBytes(process, handler) : handler.out.length;
+      const lagBytes = getLagBytes(process, handler);
       if (lagBytes > settings.bounds.learnerBytesMax) this.#deps.processListener.onSlowLearner();
       closeLearner(handler);
     };

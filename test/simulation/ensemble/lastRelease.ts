@@ -1,10 +1,10 @@
 import { spawnSync } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { baseline } from "../../../compat/releases/baseline.ts";
 import { createScratchDirectory, importBundled } from "./bundler.ts";
 import type { Release } from "./release.ts";
 
-const releaseCommit = "75a76964";
 const releasePaths = [
   "src",
   "protocol",
@@ -21,28 +21,19 @@ const releasePaths = [
  * `SimulatedProcess`, so old and new servers interact only through the wire protocol and the disk.
  */
 export async function loadLastRelease(): Promise<Release | string> {
-  if (spawnSync("git", ["cat-file", "-e", `${releaseCommit}^{commit}`]).status !== 0)
-    return `the previous release needs commit ${releaseCommit}, which is not in the Git history`;
+  if (spawnSync("git", ["cat-file", "-e", `${baseline.commit}^{commit}`]).status !== 0)
+    return `the previous release needs commit ${baseline.commit}, which is not in the Git history`;
   const directory = createScratchDirectory();
   try {
     const archive = join(directory, "release.tar");
-    runCommand("git", ["archive", "--output", archive, releaseCommit, "--", ...releasePaths]);
+    runCommand("git", ["archive", "--output", archive, baseline.commit, "--", ...releasePaths]);
     runCommand("tar", ["-xf", archive, "-C", directory]);
-    correctSimulatedProcess(join(directory, "test/simulation/ensemble/simulatedProcess.ts"));
     const entry = join(directory, "test/simulation/ensemble/release.ts");
     const { currentRelease } = await importBundled<{ currentRelease: Release }>(entry);
     return { ...currentRelease, name: "the previous release" };
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
-}
-
-/** Lets the bytes of a snapshot restart a learner's timeout, as they do in that release's real server. */
-function correctSimulatedProcess(path: string): void {
-  const source = readFileSync(path, "utf8");
-  const marker = "this.#checkBufferedBytes(bytes.length);";
-  if (source.split(marker).length !== 2) throw new Error(`expected ${marker} exactly once in ${path}`);
-  writeFileSync(path, source.replace(marker, `${marker} this.#updateClock(); learner.resetLeaderTimeout();`));
 }
 
 function runCommand(command: string, args: readonly string[]): void {

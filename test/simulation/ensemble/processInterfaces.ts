@@ -15,8 +15,7 @@ export interface RemoteProcess extends Endpoint {
   accept(socket: SimulatedSocket): void;
   /** Delivers an election notification. */
   receiveNotification(sid: bigint, bytes: Uint8Array): void;
-  /** Missing in the previous release. */
-  onElectionConnectionLost?(sid: bigint): void;
+  onElectionConnectionLost(sid: bigint): void;
 }
 
 /** Short-lived server states that fault injection targets. */

@@ -160,14 +160,12 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   constructor(options: SimulationOptions) {
     const { seed, mutant = null, lastRelease = null, hasLyingDisks = false } = options;
     const swarm = (this.#swarm = new Swarm(seed));
-    // The previous release can elect two leaders while its member lists differ.
-    const releaseSettings = lastRelease === null ? {} : { staticGrowth: false };
     const isRecurring = options.recurringFaults === "only";
     // Fewer than three servers cannot replace a silent leader.
     const serverCount = Math.max(options.servers ?? swarm.serverCount, isRecurring ? 3 : 1);
     const overrides = isRecurring
       ? getRecurringSettings(seed, serverCount)
-      : { ...releaseSettings, ...mutant?.settings, ...options.settings };
+      : { ...mutant?.settings, ...options.settings };
     const sampler = (this.#sampler = new SettingSampler(seed, overrides));
     const settings = (this.settings = sampleSettings(sampler, serverCount));
     this.#options = options;

@@ -80,8 +80,7 @@ export class ClientTransport {
 
   /** The server that has the connection, which may be a successor of the one that accepted it. */
   get #server(): ZooKeeperServer | null {
-    // A process of the previous release has no `clientServer`.
-    const server = this.process.clientServer ?? this.process.core;
+    const server = this.process.clientServer;
     if (!this.process.isAlive || server === null) return null;
     return server === this.#core || (!this.connection.stale && server.clients === this.#core.clients)
       ? server

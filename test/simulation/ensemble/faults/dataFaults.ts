@@ -7,7 +7,6 @@ import { openAcl } from "../../../harness/coreClient.ts";
 import type { Cluster } from "../cluster.ts";
 import { listLogs } from "../dataFiles.ts";
 import type { FaultModel } from "../oracles/faultModel.ts";
-import { currentRelease } from "../release.ts";
 import { DiskCorruptor } from "./diskFaults.ts";
 
 const checkIntervalMs = 100;
@@ -138,9 +137,7 @@ export class DataFaultInjector {
     if (disk.getFile(dirs.logs, directoryIdFileName) === undefined || !this.#canLoseData([sid])) return;
     // A running server exits if it cannot recognize the directory.
     const role = cluster.getProcess(sid)?.core?.role.kind ?? "readOnly";
-    const isCurrentRelease = cluster.releases.getRelease(sid) === currentRelease;
-    if (role === "readOnly" || !isCurrentRelease || listLogs(disk, dirs).length < 2)
-      cluster.killAndRestart(sid, 600);
+    if (role === "readOnly" || listLogs(disk, dirs).length < 2) cluster.killAndRestart(sid, 600);
     cluster.getDisk(sid).eraseFile(`${dirs.logs}/${directoryIdFileName}`);
     cluster.trace(sid, "directory ID deleted");
     this.#faultModel.onFilesAltered(sid);
@@ -155,8 +152,7 @@ export class DataFaultInjector {
     const corruptor = this.#getCorruptor(sid);
     const process = cluster.getProcess(sid);
     const core = process?.core ?? null;
-    if (core === null || core.role.kind === "readOnly" || cluster.releases.getRelease(sid) !== currentRelease)
-      return;
+    if (core === null || core.role.kind === "readOnly") return;
     if (!corruptor.isEmpty || !this.#canLoseData([sid])) return;
     corruptor.deleteLogs(cluster.getDisk(sid));
     cluster.trace(sid, "logs deleted");

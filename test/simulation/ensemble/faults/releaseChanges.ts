@@ -1,14 +1,12 @@
 import type { SeededRandom } from "../../random.ts";
 import type { ViolationReporter } from "../oracles/reporter.ts";
 import { currentRelease, type Release } from "../release.ts";
-import type { SimulatedProcess } from "../simulatedProcess.ts";
 
 /** The subset of the cluster that upgrades and downgrades need. */
 interface ReleaseManagerDeps {
   readonly sids: readonly bigint[];
   readonly random: SeededRandom;
   readonly reporter: ViolationReporter;
-  getProcess(sid: bigint): Pick<SimulatedProcess, "data"> | null;
   kill(sid: bigint): void;
   restart(sid: bigint): void;
   schedule(delayMs: number, action: () => void): void;
@@ -20,7 +18,6 @@ export class ReleaseManager {
   readonly #cluster: ReleaseManagerDeps;
   readonly #previousRelease: Release | null;
   readonly #previousReleaseSids = new Set<bigint>();
-  readonly #lateUpgradesBySid = new Map<bigint, number>();
 
   /**
    * If `lastRelease` is given, at least one server starts on that release and at least one on the current
@@ -41,11 +38,6 @@ export class ReleaseManager {
     return this.#previousReleaseSids.has(sid) ? (this.#previousRelease ?? currentRelease) : currentRelease;
   }
 
-  /** Returns how often the server was upgraded when it may already have accepted an epoch. */
-  countLateUpgrades(sid: bigint): number {
-    return this.#lateUpgradesBySid.get(sid) ?? 0;
-  }
-
   /** Switches a random server to the other release. */
   switchOne(): void {
     const { sids, random } = this.#cluster;
@@ -64,8 +56,6 @@ export class ReleaseManager {
   #switchRelease(sid: bigint, isDowngrade: boolean): void {
     const cluster = this.#cluster;
     if (this.#previousRelease === null || this.#previousReleaseSids.has(sid) === isDowngrade) return;
-    if (!isDowngrade && cluster.getProcess(sid)?.data?.epochs.accepted !== 0)
-      this.#lateUpgradesBySid.set(sid, this.countLateUpgrades(sid) + 1);
     cluster.kill(sid);
     if (isDowngrade) this.#previousReleaseSids.add(sid);
     else this.#previousReleaseSids.delete(sid);

@@ -1,7 +1,6 @@
 import { PeerState } from "../../../../protocol/records/election.ts";
 import type { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
 import type { Cluster } from "../cluster.ts";
-import { currentRelease } from "../release.ts";
 import type { SimulatedProcess } from "../simulatedProcess.ts";
 
 /** An outdated vote can prevent a decision for 5 s. The rest allows for another round. */
@@ -42,7 +41,7 @@ export class ElectionDeadline {
 
   /** Returns the LOOKING voters that may vote, if they are a quorum and no fault hinders them. */
   #findElectors(processes: readonly SimulatedProcess[]): SimulatedProcess[] {
-    const { network, releases, storedConfigs, time } = this.#cluster;
+    const { network, storedConfigs, time } = this.#cluster;
     const looking = processes.filter(({ peer }) => peer?.state === PeerState.LOOKING);
     const config = looking.at(0)?.peer?.config;
     if (config === undefined || network.hasFaults) return [];
@@ -50,7 +49,7 @@ export class ElectionDeadline {
     const isSettled = ({ sid, pausedUntilMs }: SimulatedProcess): boolean => {
       const { committed, lastSeen } = storedConfigs.get(sid) ?? {};
       const hasSameConfig = committed?.text === config.text && (lastSeen ?? config).version <= config.version;
-      return hasSameConfig && pausedUntilMs <= time.nowMs && releases.getRelease(sid) === currentRelease;
+      return hasSameConfig && pausedUntilMs <= time.nowMs;
     };
     if (!processes.every(isSettled)) return [];
     const electors = selectElectors(looking, config);

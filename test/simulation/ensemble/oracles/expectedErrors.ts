@@ -31,8 +31,7 @@ export interface PrepState {
 export interface WriteContext {
   readonly tree: ReferenceTree;
   readonly options: PrepOptions;
-  /** Undefined if the leader runs the previous release. */
-  readonly state: PrepState | undefined;
+  readonly state: PrepState;
 }
 
 export const createOpCodes: ReadonlySet<number> = new Set([
@@ -68,7 +67,7 @@ export function getExpectedErrors(context: WriteContext, op: WriteOp, path: stri
 
 /** Replaces each "auth" entry with the client's authenticated identities, if they are known. */
 export function resolveAcl({ state }: WriteContext, acl: readonly ACL[]): readonly ACL[] {
-  if (state === undefined || acl.every(({ id }) => id.scheme !== "auth")) return acl;
+  if (acl.every(({ id }) => id.scheme !== "auth")) return acl;
   const ids = state.authIds.filter(({ scheme }) => scheme === "digest");
   return acl.flatMap((entry) => (entry.id.scheme === "auth" ? ids.map((id) => ({ ...entry, id })) : [entry]));
 }
@@ -130,13 +129,12 @@ function checkAclFormat({ state }: WriteContext, acl: readonly ACL[]): Check {
   if (acl.length === 0 || schemes.includes("unknown") || acl.some(({ id }) => id.id === "invalid"))
     return [ErrorCode.INVALIDACL, true];
   if (!schemes.includes("auth")) return [ErrorCode.INVALIDACL, false];
-  return [ErrorCode.INVALIDACL, state?.authIds.every(({ scheme }) => scheme !== "digest") ?? null];
+  return [ErrorCode.INVALIDACL, state.authIds.every(({ scheme }) => scheme !== "digest")];
 }
 
 function checkPermission({ options, state }: WriteContext, znode: Znode, perms: number): Check {
   if (options.skipAcl || isGrantedToWorld(znode, perms)) return [ErrorCode.NOAUTH, false];
   const ids = znode.acl.filter((entry) => (entry.perms & perms) !== 0).map(({ id }) => id);
-  if (state === undefined) return [ErrorCode.NOAUTH, ids.length === 0 ? true : null];
   const isAllowed = state.authIds.some(
     ({ scheme, id }) => scheme === "super" || ids.some((other) => other.scheme === scheme && other.id === id),
   );
@@ -147,7 +145,6 @@ function checkPermission({ options, state }: WriteContext, znode: Znode, perms: 
 /** Knows only quotas on top-level znodes, which are the only ones that the clients set. */
 function checkQuota(context: WriteContext, path: string, addedBytes: number, addedCount: number): Check {
   const { tree, options, state } = context;
-  if (state === undefined) return [ErrorCode.QUOTAEXCEEDED, null];
   if (state.isMemoryLow && (addedBytes > 0 || addedCount > 0)) return [ErrorCode.QUOTAEXCEEDED, true];
   if (!options.enforceQuota) return [ErrorCode.QUOTAEXCEEDED, false];
   const root = `/${path.split("/")[1]}`;

@@ -1,5 +1,4 @@
 import type { Cluster } from "../cluster.ts";
-import { currentRelease } from "../release.ts";
 
 /**
  * Tracks which servers have lost data to injected faults. Decides whether a loss of data or availability is a
@@ -14,8 +13,6 @@ export class FaultModel {
   readonly #silentlyTruncatedSids = new Set<bigint>();
   /** Servers whose current disk has had files corrupted or removed. The damage can outlast a synchronization. */
   readonly #sidsWithAlteredFiles = new Set<bigint>();
-  /** Servers that have not synchronized since their disk was replaced, and their late upgrades then. */
-  readonly #emptiedSids = new Map<bigint, number>();
   readonly #cluster: Cluster;
   #hasLostData = false;
 
@@ -42,7 +39,6 @@ export class FaultModel {
   onDiskReplaced(sid: bigint): void {
     this.onDataLost(sid);
     this.#sidsWithAlteredFiles.delete(sid);
-    this.#emptiedSids.set(sid, this.#cluster.releases.countLateUpgrades(sid));
   }
 
   hasAlteredFiles(sid: bigint): boolean {
@@ -57,7 +53,6 @@ export class FaultModel {
   onSynchronized(sid: bigint): void {
     this.#sidsWithData.add(sid);
     this.#sidsWithLostData.delete(sid);
-    this.#emptiedSids.delete(sid);
     this.#silentlyTruncatedSids.delete(sid);
   }
 
@@ -67,12 +62,6 @@ export class FaultModel {
    */
   getExemption(): string | null {
     if (this.#silentlyTruncatedSids.size > 0) return "corruption indistinguishable from a torn write";
-    // The previous release can count a repeated vote from an earlier election, and then vote without data.
-    // The epoch that such a vote has established outlasts an upgrade.
-    const { releases } = this.#cluster;
-    for (const [sid, upgradeCount] of this.#emptiedSids)
-      if (releases.getRelease(sid) !== currentRelease || releases.countLateUpgrades(sid) !== upgradeCount)
-        return "the previous release has an empty disk";
     // As in ZooKeeper, startup deletes the file before it writes the first snapshot.
     const cluster = this.#cluster;
     const votingSids = new Set(cluster.sids.filter((sid) => cluster.getProcess(sid)?.data?.lastZxid !== -1n));

@@ -33,8 +33,7 @@ export function checkAgreement(cluster: Cluster, referenceTree: ReferenceTree): 
       ? []
       : cluster.releases.getRelease(sid).findQuotaMismatches(tree))
       reporter.reportViolation(`server ${sid}: ${mismatch}`);
-    // The tree of the last release has no size scan.
-    if (tree?.scanSizes !== undefined)
+    if (tree !== undefined)
       checkSizeScan(tree, (message) => reporter.reportViolation(`server ${sid}: ${message}`));
   }
   for (const path of new Set([...Object.keys(firstDump), ...referenceTree.listPaths()])) {

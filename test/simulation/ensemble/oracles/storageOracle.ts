@@ -29,8 +29,7 @@ export class StorageOracle {
 
   instrument(process: SimulatedProcess, storage: DiskStorage): void {
     this.#instrumentSnapshots(process, storage);
-    // The previous release has no such reader.
-    if (Reflect.has(storage, "openCatchUpReader")) this.#countLogReads(storage);
+    this.#countLogReads(storage);
     if (this.#faultModel.hasAlteredFiles(process.sid)) return;
     this.#instrumentPurge(process, storage);
     this.#instrumentTruncation(process, storage);

@@ -28,8 +28,7 @@ export interface WriteRequest {
   /** False for requests that the server generates, such as closing an expired session. */
   readonly isFromClient: boolean;
   readonly body: Uint8Array;
-  /** Missing in the previous release. */
-  readonly state?: PrepState;
+  readonly state: PrepState;
 }
 
 export interface WriteOutcome {
@@ -111,7 +110,7 @@ export function executeWrite(
 }
 
 /** Returns the operations of a write, or null if it cannot be decoded. */
-export function decodeOps({ type, body }: WriteRequest): readonly WriteOp[] | null {
+export function decodeOps({ type, body }: Pick<WriteRequest, "type" | "body">): readonly WriteOp[] | null {
   try {
     const record = getRequestCodec(type)?.decode(body);
     return type === OpCode.multi ? (record as WriteOp[]) : [{ type, record } as WriteOp];

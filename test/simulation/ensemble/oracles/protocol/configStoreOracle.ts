@@ -9,7 +9,7 @@ import type { Member } from "./member.ts";
 export function checkStoredConfigs(member: Member, peer: QuorumPeer): void {
   const { process, cluster } = member;
   const files = cluster.storedConfigs.get(member.sid);
-  if (files === undefined || !member.isCurrentRelease || !cluster.settings.peer.reconfigEnabled) return;
+  if (files === undefined || !cluster.settings.peer.reconfigEnabled) return;
   const setLastSeenConfig = peer.setLastSeenConfig.bind(peer);
   peer.setLastSeenConfig = (config) => {
     setLastSeenConfig(config);

@@ -35,8 +35,8 @@ export class DeadlineOracle {
   }
 
   get #server(): ZooKeeperServer | null {
-    const { process, isCurrentRelease } = this.#member;
-    return isCurrentRelease && process.core?.stopped === false ? process.core : null;
+    const { process } = this.#member;
+    return process.core?.stopped === false ? process.core : null;
   }
 
   /** A new leader gives every committed session its full timeout. */

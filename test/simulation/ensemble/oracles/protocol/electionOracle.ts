@@ -25,8 +25,6 @@ export class ElectionOracle {
   /** The servers that have ever reported a digest mismatch or no data. */
   readonly #unhealthySids = new Set<bigint>();
   #hasSeenHistory = false;
-  /** Whether this process has ended an election before it saw that the ensemble had had a leader. */
-  #hasJoinedFirstElection = false;
   #hasSeenOverride = false;
   #isLooking = false;
   #ownVote: Vote | null = null;
@@ -39,8 +37,7 @@ export class ElectionOracle {
 
   onReceived(sid: bigint, notification: Notification): void {
     const member = this.#member;
-    // The previous release reads a pre-vote as an ordinary vote.
-    if (isPreVote(notification) && member.isCurrentRelease) return;
+    if (isPreVote(notification)) return;
     const { state, zxid, electionEpoch, peerEpoch, version } = notification;
     if (zxid < 0n || (zxid === 0n && peerEpoch <= 0n)) this.#unhealthySids.add(sid);
     if (this.#isCurrentOrNextVoter(sid)) {
@@ -62,7 +59,7 @@ export class ElectionOracle {
     this.#isLooking = true;
     // A non-voter gets the result of the previous election. A negative zxid supports no candidate.
     if (!this.#isCurrentOrNextVoter(recipientSid) || vote.zxid < 0n) return;
-    if (this.hasServed && member.isCurrentRelease && vote.version === VoteVersion.override)
+    if (this.hasServed && vote.version === VoteVersion.override)
       member.report("voted with the override after it had served clients");
     const previous = this.#ownVote;
     if (!member.isVoter(member.sid)) this.#ownVote = null;
@@ -85,7 +82,6 @@ export class ElectionOracle {
     if (vote.leader === member.sid) this.#checkSuspectCandidacy();
     this.hasAbstained = this.#isLooking && this.#canLackWrites() && this.#ownVote?.leader !== vote.leader;
     if (this.hasAbstained) member.recordCase("abstentions");
-    this.#hasJoinedFirstElection ||= !this.#hasSeenHistory;
     this.#previousLeader = vote.leader;
     this.#isLooking = false;
     this.#ownVote = null;
@@ -147,7 +143,7 @@ export class ElectionOracle {
   #checkSuspectCandidacy(): void {
     const member = this.#member;
     const { data, peer } = member.process;
-    if (!member.isCurrentRelease || data === null || data.hasOverride || !member.isVoter(member.sid)) return;
+    if (data === null || data.hasOverride || !member.isVoter(member.sid)) return;
     // A former leader's tree is authoritative, even if its recovery found a mismatch.
     const isRecoveredSuspect = data.isSuspect && this.#previousLeader === null;
     if (!isRecoveredSuspect && peer?.historyView.needsSnapshot !== true) return;
@@ -169,15 +165,12 @@ export class ElectionOracle {
   #checkAbstention({ electionEpoch, leader }: Vote): void {
     const member = this.#member;
     if (!this.#canLackWrites() || this.#hasSeenOverride) return;
-    // The previous release trusts its empty disk from then on.
-    if (!member.isCurrentRelease && this.#hasJoinedFirstElection) return;
     member.recordCase("votes by members that may lack writes");
     const isPresent = (vote: CastVote): boolean =>
       vote.state === PeerState.LOOKING &&
       vote.electionEpoch === electionEpoch &&
       (vote.zxid >= 0n || vote.peerEpoch === -1n) &&
-      // The previous release counts a vote that may be old.
-      (this.#firstRoundBySid.get(vote.sid) !== electionEpoch || !member.isCurrentRelease);
+      this.#firstRoundBySid.get(vote.sid) !== electionEpoch;
     const voters = member.configs.flatMap(({ votingMembers }) => [...votingMembers]);
     const presentSids = this.#findVoters(isPresent).add(member.sid);
     const isEmpty = member.process.data?.dataLoss !== "lostLogs";

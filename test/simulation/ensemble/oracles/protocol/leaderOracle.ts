@@ -81,7 +81,7 @@ export class LeaderOracle {
     this.#ackedZxidBySid.set(sid, retainedZxid);
     this.#member.recordCase("acknowledged proposals truncated");
     // Otherwise, one more ACK could commit a proposal that the learner no longer has.
-    const server = this.#member.isCurrentRelease ? this.#member.process.core : null;
+    const server = this.#member.process.core;
     const countedZxid = server?.writePath.getAckedZxid(sid) ?? 0n;
     if (server !== null && countedZxid > retainedZxid && countedZxid > server.lastProcessedZxid)
       this.#member.report(`still counts the ACK of ${toHex(countedZxid)}, which server ${sid} discards`);

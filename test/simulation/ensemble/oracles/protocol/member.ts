@@ -1,6 +1,5 @@
 import type { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 import type { Cluster } from "../../cluster.ts";
-import { currentRelease } from "../../release.ts";
 import type { SimulatedProcess } from "../../simulatedProcess.ts";
 import type { FaultModel } from "../faultModel.ts";
 import type { History } from "../history.ts";
@@ -28,7 +27,6 @@ export class Member {
   readonly cluster: Cluster;
   readonly history: History;
   readonly durable: DurableState;
-  readonly isCurrentRelease: boolean;
   /** How many global sessions this process has let resume in each epoch that it has led. */
   readonly resumeCountByEpoch = new Map<number, number>();
   readonly #faultModel: FaultModel;
@@ -39,7 +37,6 @@ export class Member {
     this.cluster = cluster;
     this.history = history;
     this.durable = new DurableState(process.disk, cluster.settings.storage);
-    this.isCurrentRelease = cluster.releases.getRelease(process.sid) === currentRelease;
     this.#faultModel = faultModel;
   }
 

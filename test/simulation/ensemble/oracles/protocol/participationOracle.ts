@@ -43,7 +43,7 @@ export class ParticipationOracle {
   /** Observes a notification, which `deliver` passes to the member. */
   onReceived(sid: bigint, vote: Notification, deliver: () => void): void {
     const member = this.#member;
-    if (isPreVote(vote) || !member.isCurrentRelease) return deliver();
+    if (isPreVote(vote)) return deliver();
     if (!this.#knownSids.has(sid))
       this.#firstRoundsBySid.set(sid, (this.#firstRoundsBySid.get(sid) ?? new Set()).add(vote.electionEpoch));
     if (!member.isVoter(sid)) return deliver();

@@ -34,24 +34,19 @@ interface MemberOracles {
   readonly durability: DurabilityOracle;
   readonly tree: TreeOracle;
   readonly deadlines: DeadlineOracle;
-  /** Null in the previous release. */
-  readonly leases: LeaseOracle | null;
-  /** Null in the previous release. */
-  readonly sessions: MemberSessionOracles | null;
+  readonly leases: LeaseOracle;
+  readonly sessions: MemberSessionOracles;
   /** Null unless the member won its last election. */
   leader: LeaderOracle | null;
   /** Null unless the member has served as a leader since its last election. */
   readBarrier: ReadBarrierOracle | null;
   /** The connection to the leader or observer master in the member's latest role. */
   connection: ConnectionOracle | null;
-  /** Null unless the member last served as a leader of the current release. */
+  /** Null unless the member last served as a leader. */
   pendingChanges: PendingChangesOracle | null;
 }
 
-/**
- * Connects the oracles in this directory to every process and connection. It wraps only methods that the
- * previous release has too, so both releases are checked.
- */
+/** Connects the oracles in this directory to every process and connection, in both releases. */
 export class ProtocolOracles {
   readonly sessions: SessionOracle;
   readonly #cluster: Cluster;
@@ -70,7 +65,7 @@ export class ProtocolOracles {
     cluster.network.onStream = (learnerSocket, masterSocket) => this.#onStream(learnerSocket, masterSocket);
   }
 
-  /** Call before the server reads its data. The previous release does not report its storage in time. */
+  /** Call before the server reads its data. */
   instrumentStorage(sid: bigint, storage: DiskStorage): void {
     this.#oraclesBySid.get(sid)?.durability.instrumentStorage(storage);
   }
@@ -84,8 +79,8 @@ export class ProtocolOracles {
       durability: new DurabilityOracle(member, (epoch) => checkCurrentEpoch(oracles, epoch)),
       tree: new TreeOracle(member),
       deadlines: new DeadlineOracle(member),
-      leases: member.isCurrentRelease ? new LeaseOracle(member) : null,
-      sessions: member.isCurrentRelease ? new MemberSessionOracles(member) : null,
+      leases: new LeaseOracle(member),
+      sessions: new MemberSessionOracles(member),
       leader: null,
       readBarrier: null,
       connection: null,
@@ -104,8 +99,8 @@ export class ProtocolOracles {
       handleInput(callback);
       oracles.readBarrier?.onStep();
       oracles.tree.onStep();
-      oracles.leases?.onStep();
-      oracles.sessions?.onStep();
+      oracles.leases.onStep();
+      oracles.sessions.onStep();
       if (process.core !== null) oracles.pendingChanges?.onStep();
     };
     const notify = process.notify.bind(process);
@@ -132,14 +127,13 @@ export class ProtocolOracles {
     const startServing = process.startServing.bind(process);
     process.startServing = (...args) => {
       const [role] = args;
-      if (role.kind === "leader" && member.isCurrentRelease)
-        oracles.readBarrier = new ReadBarrierOracle(member, role.readBarrier);
+      if (role.kind === "leader") oracles.readBarrier = new ReadBarrierOracle(member, role.readBarrier);
       const server = startServing(...args);
       oracles.deadlines.onServing();
-      oracles.leases?.bounds.onServing(server);
-      const isCurrentLeader = member.isCurrentRelease && server.role.kind === "leader";
-      oracles.pendingChanges = isCurrentLeader ? new PendingChangesOracle(member, server) : null;
-      oracles.sessions?.onServing(server);
+      oracles.leases.bounds.onServing(server);
+      oracles.pendingChanges =
+        server.role.kind === "leader" ? new PendingChangesOracle(member, server) : null;
+      oracles.sessions.onServing(server);
       return server;
     };
   }
@@ -173,11 +167,11 @@ export class ProtocolOracles {
       if (connection === undefined) deliver();
       else oracles.deadlines.onLearnerPacket(handler, packet, deliver);
       if (socket.peer !== null)
-        oracles.leases?.bounds.onReceivedFromLearner(socket.peer.owner.sid, packet.type);
+        oracles.leases.bounds.onReceivedFromLearner(socket.peer.owner.sid, packet.type);
     };
     const handleLeaderPacket = peer.handleLeaderPacket.bind(peer);
     peer.handleLeaderPacket = (learner, packet) => {
-      oracles.leases?.bounds.onReceivedFromMaster(packet.type);
+      oracles.leases.bounds.onReceivedFromMaster(packet.type);
       handleLeaderPacket(learner, packet);
     };
   }
@@ -199,13 +193,13 @@ export class ProtocolOracles {
       connection.onLearnerPacket(type, zxid, data);
       master.readBarrier?.onSent(connection, type, zxid);
       if (type === PacketType.PING) learner.deadlines.onPingSent(data);
-      learner.leases?.bounds.onSentToMaster(type, data);
-      master.sessions?.onSentByLearner(type, data);
+      learner.leases.bounds.onSentToMaster(type, data);
+      master.sessions.onSentByLearner(type, data);
     });
     tapPackets(masterSocket, (type, zxid, data) => {
       connection.onMasterPacket(type, zxid, data);
       master.deadlines.onSentToLearner(type, data);
-      master.sessions?.onSentToLearner(masterSocket, type, data);
+      master.sessions.onSentToLearner(masterSocket, type, data);
     });
   }
 
@@ -222,15 +216,14 @@ export class ProtocolOracles {
   /** Shuts a server down after a disk error, and checks the files that it leaves. */
   async closeAfterFailure(sid: bigint, error: unknown): Promise<void> {
     const oracles = this.#oraclesBySid.get(sid);
-    // The process of the previous release has no such shutdown.
-    if (oracles?.member.isCurrentRelease !== true) return;
+    if (oracles === undefined) return;
     await oracles.durability.checkFailure(error, () => oracles.member.process.closeAfterFailure());
   }
 
   /** Observes the bytes that a server sends to a client. */
   onOutput(connection: ClientConnection, bytes: Uint8Array): void {
     this.sessions.onOutput(connection, bytes);
-    this.#oraclesByClient.get(connection)?.leases?.onOutput(connection);
+    this.#oraclesByClient.get(connection)?.leases.onOutput(connection);
   }
 
   onProposed(sid: bigint, data: Uint8Array, request: WriteRequest): void {

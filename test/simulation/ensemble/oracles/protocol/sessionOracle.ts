@@ -171,7 +171,7 @@ export class SessionOracle {
 
   /** A rejection tells a client with the right password that its session has expired. */
   #checkRejection({ member, request: { sessionId, passwd }, wasLive }: Handshake): void {
-    if (!wasLive || !this.#history.liveSessions.has(sessionId) || !member.isCurrentRelease) return;
+    if (!wasLive || !this.#history.liveSessions.has(sessionId)) return;
     if (formatPassword(passwd) !== this.#passwordById.get(sessionId)) return;
     // An election ends a local session, and a read-only server may not know that its upgrade was committed.
     const isReadOnly = member.process.core?.role.kind === "readOnly";
@@ -232,8 +232,7 @@ function findAttachmentProblem(
 ): string | null {
   const { core, data } = member.process;
   const { session, sessionId, sessionTimeoutMs } = connection;
-  if (!member.isCurrentRelease || core === null || session === null || connection.phase !== "open")
-    return null;
+  if (core === null || session === null || connection.phase !== "open") return null;
   for (const other of core.connections)
     if (other !== connection && other.sessionId === sessionId && other.phase === "open")
       return "while the same server still served its previous connection";

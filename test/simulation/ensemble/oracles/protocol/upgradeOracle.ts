@@ -26,7 +26,7 @@ export function checkUpgrade(
   // A throttled request runs in a later step, and a leader's eager ACL check precedes the upgrade.
   if (throttleQueue.isEnabled || (role.kind === "leader" && options.enableEagerAclCheck)) return;
   const type = new JuteReader(frame, 4).readInt();
-  const request = { type, sessionId, isFromClient: true, body: frame.subarray(8) };
+  const request = { type, body: frame.subarray(8) };
   const ops = writeOpCodes.has(type) ? decodeOps(request) : [];
   if (ops === null || ops.some(isMalformed)) return;
   const shouldUpgrade =
