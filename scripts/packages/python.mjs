@@ -10,7 +10,6 @@ const pythonModules = {
   "zabra/__main__.py": "wheel/zabra/__main__.py",
   "zabra/pytest_plugin.py": "wheel/zabra/pytest_plugin.py",
   "zabra/testing.py": "zabra_server.py",
-  "zabra_server/__init__.py": "wheel/zabra_server/__init__.py",
 };
 
 const entryPoints = `[console_scripts]
@@ -64,7 +63,6 @@ export function buildWheel({ executable, platformTag, licenses, version }, outpu
       data: readSource(`integrations/python/${source}`),
     })),
     { name: "zabra/py.typed", data: "" },
-    { name: "zabra_server/py.typed", data: "" },
     { ...executable, name: `zabra/bin/${executable.name}` },
     ...licenses.map(({ name, data }) => ({ name: `${info}/licenses/${name}`, data })),
     { name: `${info}/METADATA`, data: formatMetadata(pythonVersion, licenseNames) },

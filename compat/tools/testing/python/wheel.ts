@@ -47,16 +47,14 @@ export async function checkWheel(shell: Shell): Promise<void> {
     plugin: ['pytest_plugins = ["zabra_server"]', ""],
   };
   for (const [name, [conftest, imports]] of Object.entries(usages))
-    for (const hasCopy of [true, false])
-      await check(`zabra_server works ${hasCopy ? "with" : "without"} an earlier copy: ${name}`, async () => {
-        const directory = `../${name}-${hasCopy}`;
-        const copy = "compat/releases/data/release5/helpers/zabra_server.py";
-        if (hasCopy) copyIntoProject(shell, copy, `${directory}/zabra_server.py`);
-        const test = `def test_fixtures(zookeeper, space):
-    assert {type(zookeeper).__module__, type(space).__module__} == {"${hasCopy ? "zabra_server" : "zabra.testing"}"}
+    await check(`a copy of zabra_server.py works beside the wheel: ${name}`, async () => {
+      const directory = `../${name}`;
+      copyIntoProject(shell, "integrations/python/zabra_server.py", `${directory}/zabra_server.py`);
+      const test = `def test_fixtures(zookeeper, space):
+    assert {type(zookeeper).__module__, type(space).__module__} == {"zabra_server"}
     assert zookeeper.tree("/a") == space.tree() == {}`;
-        writeProjectFile(shell, `${directory}/conftest.py`, `${conftest}\n`);
-        writeProjectFile(shell, `${directory}/test_copy.py`, `${imports}\n${test}\n`);
-        assert.match(await run(shell, `cd ${directory}; ${pytest}`), /^1 passed/m);
-      });
+      writeProjectFile(shell, `${directory}/conftest.py`, `${conftest}\n`);
+      writeProjectFile(shell, `${directory}/test_copy.py`, `${imports}\n${test}\n`);
+      assert.match(await run(shell, `cd ${directory}; ${pytest}`), /^1 passed/m);
+    });
 }
