@@ -17,6 +17,7 @@ import { runPreflightChecks } from "../../src/cli/config/preflightChecks.ts";
 import { diagnoseConfig } from "../../src/cli/doctor/configChecks.ts";
 import { withProgress } from "../../src/cli/terminal/progress.ts";
 import { parseLogName, parseSnapshotName } from "../../src/core/storage/fileNames.ts";
+import { startServer } from "../../src/index.ts";
 import { loadConfig } from "../../src/server/config/loadConfig.ts";
 import type { ServerConfig } from "../../src/server/config/serverConfig.ts";
 import { checkDataDirPersistence } from "../../src/server/disk/dataDirMountCheck.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { check } from "../../../test/harness/results.ts";
 import { deployDir } from "../deploy/image.ts";
-import { chartDir, extractInitialChart, platformValues, renderChart, sampleValues } from "./chartSamples.ts";
+import { chartDir, extractReleasedChart, platformValues, renderChart, sampleValues } from "./chartSamples.ts";
 import { eventually } from "./commands.ts";
 import type { Ensemble } from "./kubernetesEnsemble.ts";
 import { applyResources, execCommand, kubectl } from "./kubernetesTools.ts";
@@ -53,18 +53,18 @@ async function addNodes(zones: readonly string[]): Promise<void> {
 }
 
 /**
- * Installs the first version of the chart with two replicas and upgrades the release to the current chart.
+ * Installs the chart of the last release with two replicas and upgrades the release to the current chart.
  */
 async function checkUpgrades(directory: string): Promise<void> {
   const runHelm = (args: readonly string[], values: object): Promise<string> =>
     execCommand("helm", [...args, "--namespace=upgrades", "--values=-"], JSON.stringify(values));
   const values = { replicas: 2, nodeSelector: { pool: "none" }, storage: { class: "none" } };
-  const initialChartDir = await extractInitialChart(directory);
+  const releasedChartDir = await extractReleasedChart(directory);
   // Helm 3 uses client-side apply, and Helm 4 uses server-side apply.
   for (const isServerSide of [true, false]) {
     const name = `zk-${isServerSide}`;
     await runHelm(
-      ["install", name, initialChartDir, "--create-namespace", `--server-side=${isServerSide}`],
+      ["install", name, releasedChartDir, "--create-namespace", `--server-side=${isServerSide}`],
       values,
     );
     assert.match(

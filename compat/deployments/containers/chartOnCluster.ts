@@ -13,7 +13,7 @@ import {
 } from "./chartOperations.ts";
 import {
   chartDir,
-  extractInitialChart,
+  extractReleasedChart,
   getCertificateNames,
   issueCertificate,
   password,
@@ -79,8 +79,8 @@ export async function checkPlainChart(ensemble: Ensemble, dir: string): Promise<
     commonLabels: { team: "search" },
     extraEnvFrom: [{ secretRef: { name: "flags" } }],
   };
-  await check("the first version of the chart starts three servers", async () => {
-    const args = ["install", "zookeeper", await extractInitialChart(dir), "--values=-", "--wait"];
+  await check("the chart of the last release starts three servers", async () => {
+    const args = ["install", "zookeeper", await extractReleasedChart(dir), "--values=-", "--wait"];
     await execCommand("helm", [...args, "--namespace", ensemble.namespace], JSON.stringify(lowCpuValues));
     await ensemble.waitForMembers(3);
     assert.match(

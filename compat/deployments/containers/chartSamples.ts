@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { repoRoot } from "../../harness/paths.ts";
+import { baseline } from "../../releases/baseline.ts";
 import { deployDir, ensureKubernetesTools } from "../deploy/image.ts";
 import { execCommand } from "./kubernetesTools.ts";
 
@@ -106,11 +107,11 @@ export function getField(value: unknown, path: string): unknown {
   return current;
 }
 
-/** Extracts the first version of the chart from Git and returns its path. Requires the full Git history. */
-export async function extractInitialChart(directory: string): Promise<string> {
-  const targetDir = join(directory, "first-chart");
-  mkdirSync(targetDir);
-  const script = 'git -C "$0" archive 0f735c3f:docs/deploy/chart | tar -x -C "$1"';
+/** Extracts the chart of the last release from Git and returns its path. Requires the full Git history. */
+export async function extractReleasedChart(directory: string): Promise<string> {
+  const targetDir = join(directory, "released-chart");
+  mkdirSync(targetDir, { recursive: true });
+  const script = `git -C "$0" archive ${baseline.commit}:deploy/chart | tar -x -C "$1"`;
   await execCommand("sh", ["-c", script, repoRoot, targetDir]);
   return targetDir;
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { check } from "../../../test/harness/results.ts";
 import {
   chartDir,
+  extractReleasedChart,
   getField,
   parseYaml,
   platformValues,
@@ -17,12 +18,6 @@ import { execCommand } from "./kubernetesTools.ts";
 
 const podSpecPath = "spec.template.spec";
 const jobTemplatePath = "spec.jobTemplate.spec.template";
-
-/** The top-level values of the first version of the chart. */
-const initialChartKeys =
-  `image replicas storage resources config tls logins metrics console disruptionBudget spread
-  networkPolicy backup clusterDomain podLabels podAnnotations nodeSelector tolerations priorityClassName
-  podSecurityContext`.split(/\s+/);
 
 /** Parses the rendered YAML and returns its resources, keyed by `Kind/name`. */
 async function indexResources(yaml: string | Promise<string>): Promise<Record<string, unknown>> {
@@ -106,12 +101,7 @@ async function checkSubchart(directory: string): Promise<void> {
 async function checkReusedValues(directory: string): Promise<void> {
   const chartCopy = join(directory, "reused");
   cpSync(chartDir, chartCopy, { recursive: true });
-  const [defaults] = await parseYaml<object>(await execCommand("helm", ["show", "values", chartDir]));
-  const oldDefaults = Object.fromEntries(
-    Object.entries(defaults).filter(([key]) => initialChartKeys.includes(key)),
-  );
-  for (const key of ["registry", "digest"]) Reflect.deleteProperty(oldDefaults["image"], key);
-  writeFileSync(join(chartCopy, "values.yaml"), JSON.stringify(oldDefaults));
+  cpSync(join(await extractReleasedChart(directory), "values.yaml"), join(chartCopy, "values.yaml"));
   const values = { ...sampleValues["everything"], logins: { superSecret: "super" } };
   const args = ["template", "zookeeper", chartCopy, "--namespace=default", "--values=-"];
   assert.equal(await execCommand("helm", args, JSON.stringify(values)), await renderChart(values));
@@ -188,7 +178,7 @@ async function checkUpgradeGuards(directory: string): Promise<void> {
     renderUpgrade(stoppedRelease, { replicas: 1 }),
     /cannot start 1 of the 3 stopped members/,
   );
-  // Earlier chart versions did not store the ensemble size, so the PVCs may be left over from a scale-down.
+  // Without a stored ensemble size, the PVCs may be left over from a scale-down.
   // The upgrade is therefore allowed.
   await renderUpgrade({ ...stoppedRelease, ConfigMap: {} }, { replicas: 1 });
   await renderUpgrade({ ...stoppedRelease, PersistentVolumeClaim: {} }, { ...noTokenValues, replicas: 1 });
@@ -221,7 +211,7 @@ export async function checkValues(directory: string): Promise<void> {
     checkPlatformValues,
   );
   await check("works as a subchart with global values", () => checkSubchart(directory));
-  await check("renders the same output when --reuse-values supplies an older chart's defaults", () =>
+  await check("renders the same output when --reuse-values supplies the last release's defaults", () =>
     checkReusedValues(directory),
   );
   await check(

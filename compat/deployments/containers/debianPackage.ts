@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { repoRoot } from "../../harness/paths.ts";
+import { baseline } from "../../releases/baseline.ts";
 import { eventually, getSkipReason, run, skipIfNeeded } from "./commands.ts";
 import { buildSelectConfigCommand, removeWithRetryCommand, runAllTransitions } from "./debianTransitions.ts";
 import { getSystemdRoot, getZookeeperdRoot, Machine } from "./machine.ts";
@@ -59,7 +60,7 @@ const packageVariants = {
     (await repack(
       "earlier",
       `for name in preinst postinst prerm postrm triggers; do
-        git -C "$ROOT" show 0f735c3f:docs/deploy/debian/$name >DEBIAN/$name
+        git -C "$ROOT" show ${baseline.commit}:deploy/debian/$name >DEBIAN/$name
       done`,
     )),
 };
@@ -514,28 +515,23 @@ await check("an aborted installation over zookeeperd leaves the system unchanged
   expectSystemUnchanged(abortInstallCommand),
 );
 
-await check(
-  "a purge after an interrupted upgrade restores the zookeeper package's maintainer scripts",
-  async () => {
-    await machine.exec("dpkg -i earlier.deb");
-    assert.notEqual(await machine.exec(scriptChecksumsCommand), originalScriptChecksums);
-    await machine.exec("dpkg --unpack light.deb; dpkg -P zabra");
-    assert.equal(await machine.exec(scriptChecksumsCommand), originalScriptChecksums);
-    assert.equal(await machine.exec("dpkg-divert --list zabra"), "");
-  },
-);
+await check("a purge after an interrupted upgrade removes all diversions", async () => {
+  await machine.exec("dpkg -i earlier.deb; dpkg --unpack light.deb; dpkg -P zabra");
+  assert.equal(await machine.exec(scriptChecksumsCommand), originalScriptChecksums);
+  assert.equal(await machine.exec("dpkg-divert --list zabra"), "");
+});
 
 await check("an aborted upgrade from the last release leaves the system unchanged", async () => {
   await machine.exec("dpkg -i earlier.deb; apt-get install --yes --reinstall zookeeper");
-  assert.notEqual(await machine.exec(scriptChecksumsCommand), originalScriptChecksums);
   await expectSystemUnchanged(abortInstallCommand);
 });
 
 await check(
-  "an upgrade from the last release restores the zookeeper package's maintainer scripts",
+  "an upgrade from the last release keeps the data, the configuration and the dpkg hook",
   async () => {
     await expectStatePreserved(`${allowStartsCommand}; dpkg -i zabra.deb; ${zkCli} ls /`);
     assert.equal(await machine.exec(scriptChecksumsCommand), originalScriptChecksums);
+    await expectCommandFails("dpkg -P zookeeper", /purging zookeeper would delete/);
     assert.equal(await machine.exec("find /etc -name '*.apache'; dpkg-divert --list '/etc/*'"), "");
     await expectSystemUnchanged(`${abortInstallCommand}; systemctl is-active zookeeper`);
   },
@@ -602,9 +598,9 @@ await check("a rejected purge or a corrupt dpkg hook does not block unrelated pa
   await expectStatePreserved(`echo 'if (' >/var/lib/zabra-package/dpkg-hook; ${unrelatedPackageScript}`);
 });
 
-await check("a downgrade to the last release deletes the dpkg hook", async () => {
+await check("a downgrade to the last release keeps the dpkg hook", async () => {
   await machine.exec("dpkg -i earlier.deb");
-  assert.equal(await machine.exec("find /etc/apt /etc/dpkg /var/lib -maxdepth 2 -name '*zabra*'"), "");
+  await machine.exec("test -s /etc/dpkg/dpkg.cfg.d/zabra; test -s /var/lib/zabra-package/dpkg-hook");
 });
 
 await bootWithApache("orders");

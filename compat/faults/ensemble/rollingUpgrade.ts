@@ -1,9 +1,9 @@
 /**
- * Upgrades a running ensemble from each earlier Zabra release and rolls it back, one member at a time, while
+ * Upgrades a running ensemble from the last Zabra release and rolls it back, one member at a time, while
  * clients write. The leader goes last, so that each release leads the other. After each step, all members
  * must have the same tree with every acknowledged write, and every session must be alive.
  *
- * The releases are compiled from Git history.
+ * The release is compiled from Git history.
  *
  *   npx tsx compat/faults/ensemble/rollingUpgrade.ts
  */
@@ -15,21 +15,12 @@ import { Ensemble } from "../../harness/ensemble.ts";
 import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
 import { repoRoot, zabraBin } from "../../harness/paths.ts";
 import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
+import { baseline } from "../../releases/baseline.ts";
 
-interface Release {
-  readonly version: string;
-  readonly commit: string;
-}
-
-/** Version 0.1.0 covers several builds. Of these two, only the later one has session leases. */
-const releases: readonly Release[] = [
-  { version: "0.1.0", commit: "0f735c3f" },
-  { version: "0.1.0", commit: "75a76964" },
-  { version: "0.2.0", commit: "f51476d8" },
-];
+const { version, commit } = baseline;
 
 /** Compiles a release with the installed dependencies, and returns its main module. */
-function compileRelease(commit: string, releaseDir: string): string {
+function compileRelease(releaseDir: string): string {
   const archive = join(releaseDir, "sources.tar");
   const paths = ["src", "protocol", "package.json", "tsconfig*.json"];
   mkdirSync(releaseDir);
@@ -42,8 +33,8 @@ function compileRelease(commit: string, releaseDir: string): string {
 
 const toPrefix = (program: string): string[] => ["env", `ZABRA_PROGRAM=${program}`];
 
-async function upgradeAndRollBack({ version, commit }: Release): Promise<void> {
-  const releaseName = `release ${version} (${commit})`;
+async function upgradeAndRollBack(): Promise<void> {
+  const releaseName = `release ${version}`;
   const ensemble = await Ensemble.create(["zabra", "zabra", "zabra"]);
   const { dir, members } = ensemble;
   const load = new VerifiedLoad(members, createSeededRandom(1), () => undefined);
@@ -65,7 +56,7 @@ async function upgradeAndRollBack({ version, commit }: Release): Promise<void> {
   }
 
   try {
-    const releaseProgram = compileRelease(commit, join(dir, "release"));
+    const releaseProgram = compileRelease(join(dir, "release"));
     for (const member of members) member.prefix = toPrefix(releaseProgram);
     await ensemble.start();
     await restartAll(`the current code in place of ${releaseName}`, zabraBin);
@@ -79,10 +70,9 @@ async function upgradeAndRollBack({ version, commit }: Release): Promise<void> {
   }
 }
 
-for (const { commit } of releases)
-  if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: repoRoot }).status !== 0) {
-    printSkipped(`commit ${commit} is not in the Git history`);
-    process.exit(0);
-  }
-for (const release of releases) await upgradeAndRollBack(release);
+if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: repoRoot }).status !== 0) {
+  printSkipped(`commit ${commit} is not in the Git history`);
+  process.exit(0);
+}
+await upgradeAndRollBack();
 process.exit(printTotals());

@@ -4,7 +4,6 @@ import { resolve } from "node:path";
 import { expect } from "chai";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import type { ListenAddress } from "../../../../src/server/config/serverConfig.ts";
-import { escapePath } from "../../../../src/server/config/zooCfgParser.ts";
 import { join, toForwardSlashes } from "../../../harness/portablePaths.ts";
 
 /** Empty values typically come from a template with an unset variable. */
