@@ -1,7 +1,7 @@
 // Compares the Zabra client with node-zookeeper-client. The clients run alternately against the same server,
 // each in its own process.
 //
-//   npm run bench:clients -- [--seconds 2] [--rounds 5] [get-16 ...]
+//   npm run bench -- clients [--seconds 2] [--rounds 5] [get-16 ...]
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";

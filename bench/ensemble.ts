@@ -2,7 +2,7 @@
 // unavailable while members start, stop or hang, and how long a lagging follower takes to catch up. For
 // what connected clients see when the leader fails, run failover.ts instead.
 //
-//   npm run bench:ensemble -- [--rounds 3] [--behind 50000,1000000] [--servers zabra,apache]
+//   npm run bench -- ensemble [--rounds 3] [--behind 50000,1000000] [--servers zabra,apache]
 //     [kill term pause follower rolling behind]
 //
 // --cut runs only the partitioned leader scenario. Each server then runs in its own network namespace, and

@@ -2,7 +2,7 @@
 // rolling restart, alternating between Zabra and ZooKeeper. Real clients are spread evenly over all members,
 // have all of them in their connect strings, and send one write at a time, 10 ms apart.
 //
-//   npm run bench:failover -- [--rounds 5] [--warm-up 3] [--servers zabra,apache] [--libraries curator,kazoo]
+//   npm run bench -- failover [--rounds 5] [--warm-up 3] [--servers zabra,apache] [--libraries curator,kazoo]
 //     [--size 3] [--timeout 30000] [--set name=value]... [stop kill freeze rolling]
 //
 // - --libraries also accepts go and node. Both wait for minutes if they reconnect to the frozen server.

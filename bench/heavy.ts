@@ -1,7 +1,7 @@
 // Benchmarks large values, changing child lists and TLS, with one request in flight per connection.
 // The writes need up to 25 GB of disk space. See loadComparison.ts for the options.
 //
-//   npm run bench:heavy -- [options] [read-1MB watchers-100KB ensemble-write-1MB clickhouse tls ...]
+//   npm run bench -- heavy [options] [read-1MB watchers-100KB ensemble-write-1MB clickhouse tls ...]
 import { measureEnsembles, measureStandaloneServers, printResults, type Row } from "./loadComparison.ts";
 
 function createSizeRows(name: string, title: string, workload: Row["workload"], connections: number): Row[] {

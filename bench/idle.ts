@@ -2,7 +2,7 @@
 // that only ping. Zabra and ZooKeeper are measured concurrently. CPU time is summed over all threads, with
 // nanosecond resolution. Linux only.
 //
-//   npm run bench:idle -- [--seconds 30] [--settle 30] [--rounds 1] [--servers zabra,apache]
+//   npm run bench -- idle [--seconds 30] [--settle 30] [--rounds 1] [--servers zabra,apache]
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";

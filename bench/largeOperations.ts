@@ -1,7 +1,7 @@
 // Measures how much a large operation delays other clients, at a typical size and at ten times that size,
 // compared with ZooKeeper.
 //
-//   npm run bench:tenfold -- [--servers zabra,apache] [--sizes 1,10] [close list wchc ...]
+//   npm run bench -- tenfold [--servers zabra,apache] [--sizes 1,10] [close list wchc ...]
 import { parseArgs } from "node:util";
 import { buildCreateRequest } from "../src/cli/bench/workloads.ts";
 import { reportConditionsOnExit } from "./conditions.ts";

@@ -1,14 +1,14 @@
 // Creates, snapshots and reloads a large tree of 100-byte znodes while other clients measure their latency.
 // Alternates between Zabra and ZooKeeper.
 //
-//   npm run bench:million -- [--nodes 100000,1000000] [--servers zabra,apache] [--launches 3]
+//   npm run bench -- million [--nodes 100000,1000000] [--servers zabra,apache] [--launches 3]
 //     [--rounds 1]
 //
 // Each server creates its tree once and is killed. Every round starts from a copy of that data.
 //
 // ZooKeeper gets a 4 GB heap, which is not enough for ten million znodes. For that size, run:
 //
-//   APACHE_JVM=-Xmx12g npm run bench:million -- --nodes 10000000
+//   APACHE_JVM=-Xmx12g npm run bench -- million --nodes 10000000
 import { execFileSync } from "node:child_process";
 import { cpSync, linkSync, lstatSync, readdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";

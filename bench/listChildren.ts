@@ -2,7 +2,7 @@
 // ZooKeeper. Uses 16 connections with 4 requests in flight each. The children are static at first, and then a
 // child is created or deleted every 20 ms.
 //
-//   npm run bench:lists -- [--children 1000] [--name-length 20] [--rounds 3] [--seconds 2] [--warm-up 10]
+//   npm run bench -- lists [--children 1000] [--name-length 20] [--rounds 3] [--seconds 2] [--warm-up 10]
 //     [--servers zabra,apache]
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";

@@ -1,7 +1,7 @@
 // Benchmarks the most common client operations, alternating between Zabra, ZooKeeper and `floor` (the minimal
 // server in baselineServer.ts).
 //
-//   npm run bench:works -- [--seconds 3] [--rounds 3] [--warm-up 5] [--servers zabra,apache,floor]
+//   npm run bench -- works [--seconds 3] [--rounds 3] [--warm-up 5] [--servers zabra,apache,floor]
 //     [--cores 1,2] [--slow-ms 4] [--tls] [get-64x16 ...]
 //
 // - --slow-ms adds a delay to every disk sync.

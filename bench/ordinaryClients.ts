@@ -1,7 +1,7 @@
 // Benchmarks small requests from one client or from many. Each connection has one request in flight, as in
 // most applications, except in the rows named `pipelined`. See loadComparison.ts for the options.
 //
-//   npm run bench:ordinary -- [options] [get set sessions single-set ensemble-create one-core-get ...]
+//   npm run bench -- ordinary [options] [get set sessions single-set ensemble-create one-core-get ...]
 import { measureEnsembles, measureStandaloneServers, printResults } from "./loadComparison.ts";
 
 const pipelined = { connections: 64, outstanding: 16 };

@@ -2,7 +2,7 @@
 // writes through the leader and through a follower, reads across all three servers, and total CPU time and
 // memory.
 //
-//   npm run bench:quorum -- [--seconds 3] [--rounds 2] [--servers zabra,apache] [--slow-ms 200]
+//   npm run bench -- quorum [--seconds 3] [--rounds 2] [--servers zabra,apache] [--slow-ms 200]
 //     [--warm-up 20] [set-64x16 ...]
 //
 // --slow-ms adds a delay to every disk sync on the follower that serves the `*-follower` cases.

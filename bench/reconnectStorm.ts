@@ -2,7 +2,7 @@
 // one second, either to a standalone server or to the two remaining members after the leader of a
 // three-server ensemble is killed. In a separate process, 20 other clients write every 100 ms.
 //
-//   npm run bench:storm -- [--clients 4000] [--rounds 1] [--servers zabra,apache] [--tls] [lone three]
+//   npm run bench -- storm [--clients 4000] [--rounds 1] [--servers zabra,apache] [--tls] [lone three]
 //
 // Dropped connections are counted across all listening ports on the machine, so nothing else should be
 // running. Linux only.

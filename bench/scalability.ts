@@ -1,7 +1,7 @@
 // Measures how throughput and latency scale with the number of znodes, connections and watches. Prints one
 // table per dimension.
 //
-//   npm run bench:growth -- [--seconds 3] [--rounds 1] [--servers zabra,apache] [--most 1000000]
+//   npm run bench -- growth [--seconds 3] [--rounds 1] [--servers zabra,apache] [--most 1000000]
 //     [znodes connections watches]
 import { parseArgs } from "node:util";
 import { LoadClient, type LoadRequest } from "../src/cli/bench/loadClient.ts";

@@ -1,7 +1,7 @@
 // Benchmarks connection churn, watch fan-out, and the memory usage of idle sessions and large trees.
 // Alternates between Zabra, ZooKeeper and `floor` (the minimal server in baselineServer.ts).
 //
-//   npm run bench:sessions -- [--rounds 3] [--servers zabra,apache,floor] [--nodes 200000] [--idle 5000]
+//   npm run bench -- sessions [--rounds 3] [--servers zabra,apache,floor] [--nodes 200000] [--idle 5000]
 //     [--settle 40] [--tls] [churn watchers idle nodes]
 import { parseArgs } from "node:util";
 import { LatencyHistogram, LoadClient } from "../src/cli/bench/loadClient.ts";

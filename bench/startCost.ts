@@ -1,7 +1,7 @@
 // Measures the wall time and CPU time of starting and closing TestingServer and TestingCluster, alternating
 // between Zabra's classes and Curator's. Each round uses a new JVM.
 //
-//   npm run bench:start-cost -- [--rounds 3] [--starts 20]
+//   npm run bench -- start-cost [--rounds 3] [--starts 20]
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";

@@ -1,7 +1,7 @@
 // Measures the time from launching a server on an empty directory to its first session. The baseline is a
 // Node process that starts and exits.
 //
-//   npm run bench:start -- [--times 20] [--apache]
+//   npm run bench -- start [--times 20] [--apache]
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { orderForRound } from "./alternatingRuns.ts";

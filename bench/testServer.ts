@@ -1,7 +1,7 @@
 // Runs a small Java test suite, alternating between the Zabra test server and Curator's TestingServer. Also
 // measures the test server's startup time within a Node process.
 //
-//   npm run bench:testing -- [--rounds 5] [--tests 20]
+//   npm run bench -- testing [--rounds 5] [--tests 20]
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 // How long a server runs a workload before it is measured. After these times, its CPU time per operation no
 // longer falls. To check them, pass a longer time to a benchmark that uses `warmUp`, and read its progress:
 //
-//   npm run bench:ordinary -- --servers apache --warm-up 120 --rounds 0 get
+//   npm run bench -- ordinary --servers apache --warm-up 120 --rounds 0 get
 import { startCpuMeter } from "./servers.ts";
 
 /** Determines how much code the JIT compilers have to compile, and what they share the cores with. */

@@ -65,7 +65,7 @@ async function checkFault(fault: string): Promise<void> {
   );
 }
 
-/** Runs an operation of bench:tenfold on a new ensemble's leader. The rows' in-memory disks are too small. */
+/** Runs an operation of the benchmark `tenfold` on a new ensemble's leader. The rows' in-memory disks are too small. */
 async function checkOperation({ key, size, settings, prepare }: Workload): Promise<void> {
   const ensemble = await createBenchEnsemble("zabra", { ...longSessionSettings, ...settings });
   for (const member of ensemble.members) member.props = ["-Dznode.container.checkIntervalMs=3000"];
