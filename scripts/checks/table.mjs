@@ -8,6 +8,7 @@
 //   needs    Outside tools from tools.mjs. If one is missing, the check is skipped. A tool that
 //            ends in "?" is installed if possible, but only a part of the check needs it.
 //   command  A Bash command that prints "N passed, N failed" or the summary of Mocha or pytest.
+import { readFileSync } from "node:fs";
 import { UserError } from "../commands.mjs";
 
 /**
@@ -45,6 +46,10 @@ const phaseByGroup = {
   failover: "last",
 };
 
+/** @type {{ commit: string }} */
+const baseline = JSON.parse(
+  readFileSync(new URL("../../compat/releases/baseline/release.json", import.meta.url), "utf8"),
+);
 /** Counts a tool that prints no totals as one test. */
 const countAsOne = "&& echo 1 passed, 0 failed";
 const apache = "java mvn";
@@ -112,7 +117,7 @@ const ciRows = `
 4/deployment           |  8 | code | bwrap? shellcheck? nc? | npm run compat:deploy
 4/manual-deploying     |  8 | docs | bwrap useradd setpriv | npx tsx compat/deployments/deploy/manual.ts
 4/image                | 14 | docs | ${podman} | ${containers}/image.ts
-4/helm-chart           |  3 | docs | bwrap python3 openssl micromamba | ${containers}/chart.ts
+4/helm-chart           |  3 | docs | bwrap python3 openssl micromamba git-history | ${containers}/chart.ts
 4/pods                 |  4 | docs | bwrap ${hosts} python3 | npx tsx compat/deployments/deploy/cluster.ts --most 10000
 4/test-slow            | 25 | docs | | npm test -- --only-slow
 
@@ -156,18 +161,18 @@ simulate/coverage            | 330 | code | | npm run simulate:coverage -- --see
 mutants/differential         | 330 | code | ${apache} | npm run compat:mutants
 mutants/conditions           | 120 | code | | npx tsx test/simulation/conditions/mutate.ts
 ${each(diffSeeds, (seed) => `difference/seed-${seed} | ${diffLimit} | code | ${apache} | npm run compat:diff -- --seed ${seed === "random" ? "$RANDOM$RANDOM" : seed} --minutes ${diffMinutes}`)}
-instructions/core            | 330 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline f51476d8
+instructions/core            | 330 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline ${baseline.commit}
 
 matrix/default               | 120 | code | ${matrix} nft? | npm run compat:matrix
 matrix/planted               |  60 | code | ${matrix} nft? | npm run compat:matrix -- --planted
 matrix/mixed                 |  90 | code | ${matrix} nft? ${apache} | npm run compat:matrix -- --servers mixed
 matrix/five                  |  90 | code | ${matrix} nft? | npm run compat:matrix -- --servers zabra --size 5
-kubernetes/cluster           | 120 | docs | ${podman} nft containerd ctr openssl micromamba | ${containers}/kubernetes.ts
+kubernetes/cluster           | 120 | docs | ${podman} nft containerd ctr openssl micromamba git-history | ${containers}/kubernetes.ts
 engines/compose              |  45 | docs | ${podman} micromamba | ${containers}/compose.ts
 engines/image-swap           |  45 | docs | ${podman} | ${containers}/imageSwap.ts
 engines/compare-example      |  30 | docs | ${podman} jlink mvn | ${containers}/compareExample.ts
 engines/testcontainers       |  30 | docs | ${podman} venv | npx tsx compat/tools/testing/testcontainers.ts
-engines/debian-package       |  60 | docs | root namespaces debootstrap systemd-nspawn lintian nsenter setpriv pgrep | ${containers}/debianPackage.ts
+engines/debian-package       |  60 | docs | root namespaces debootstrap systemd-nspawn lintian nsenter setpriv pgrep git-history | ${containers}/debianPackage.ts
 engines/install-examples     |  45 | docs | ${podman} git dpkg-deb systemd-nspawn nsenter setpriv pgrep | ${containers}/installExamples.ts
 engines/release              |  45 | docs | ${podman} git dpkg-deb jdk mvn micromamba | ${containers}/release.ts
 engines/release-workflow     |  60 | docs | linux-x64 ${podman} git dpkg-deb jdk mvn micromamba ${arm64.replace(/\S+/g, "$&?")} | npx tsx compat/deployments/platforms/releaseWorkflow.ts

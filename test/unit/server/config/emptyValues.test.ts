@@ -1,6 +1,5 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { resolve } from "node:path";
 import { expect } from "chai";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import type { ListenAddress } from "../../../../src/server/config/serverConfig.ts";
