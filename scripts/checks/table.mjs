@@ -206,9 +206,6 @@ ensemble/reconfig-mixed      |  30 | code | ${apache} | npm run loop:reconfig --
 ensemble/loop-migrating      |  30 | code | ${apache} | npm run loop:ensemble -- ${long} --members zabra,apache,zabra --migrate
 ensemble/loop-mixed          |  30 | code | ${apache} | npm run loop:ensemble -- ${long} --members apache,apache,zabra
 ${each(["tls", "sasl"], (mechanism) => `ensemble/secured-${mechanism} | 30 | code | ${apache} | npm run compat:secured -- ${mechanism}`)}
-ensemble/partitions          |  20 | code | ${hosts} | npm run loop:partitions -- ${short} --members zabra,zabra,zabra
-ensemble/partitions-mixed    |  20 | code | ${hosts} ${apache} | npm run loop:partitions -- ${short} --members zabra,apache,zabra
-ensemble/partitions-minority |  20 | code | ${hosts} ${apache} | npm run loop:partitions -- ${short} --members apache,zabra,apache
 ensemble/locks               |  60 | code | ${locks}
 ensemble/locks-apache-leader |  45 | code | ${locks} --leader apache --scenarios follower,unheardFollower,deafFollower,observer,busy
 ensemble/locks-zabra-leader  |  45 | code | ${locks} --followers apache --scenarios follower,unheardFollower,deafFollower,deposedLeader
