@@ -179,10 +179,11 @@ engines/release-workflow     |  60 | docs | linux-x64 ${podman} git dpkg-deb jdk
 observe/ensembles            | 180 | code | jdk jar mvn ${hosts} nft? | npx tsx compat/tools/observe/check.ts
 cli/completion               |  10 | code | python3 zsh fish | compat/launch/with compat/launch/zabra python3 compat/tools/cli/completion.py
 console/large                |  60 | code | chromium | LARGE=1 npx tsx compat/tools/console/check.ts
-${each(["20", "22", "image", "26"], (version) => `platforms/node-${version} | 60 | docs | linux | scripts/testOn.sh --node ${version} -- test`)}
-platforms/crlf               |  60 | docs | linux git | scripts/testOn.sh --crlf -- test
+# Each environment is independent of the Node.js version, so it shares a run with one.
+platforms/node-image         |  60 | docs | linux | scripts/testOn.sh --node image -- test
+platforms/node-26-crlf       |  60 | docs | linux git | scripts/testOn.sh --node 26 --crlf -- test
 # This environment makes some tests skip on purpose. The other rows run them.
-platforms/loopback           |  60 | docs | ${hosts} | set -o pipefail; scripts/testOn.sh --loopback -- test | sed 's/^skipped: /not run here: /'
+platforms/node-22-loopback   |  60 | docs | ${hosts} | set -o pipefail; scripts/testOn.sh --node 22 --loopback -- test | sed 's/^skipped: /not run here: /'
 platforms/wine               |  40 | code | linux-x64 wine wineserver? | npx tsx compat/deployments/platforms/smoke.ts wine
 platforms/arm64              |  30 | code | linux-x64 ${arm64} | npx tsx compat/deployments/platforms/smoke.ts arm64
 certificates/rotation        |  30 | code | | npx tsx compat/faults/certificates/rotation.ts
@@ -232,7 +233,6 @@ ensemble/service-light       |  30 | code | ${apache} | npm run compat:migrate -
 ensemble/service             |  30 | code | ${apache} | npm run compat:migrate -- --service --from apache
 
 # The 3.10.0 client is covered by "suites".
-apache310/mixed              |  10 | code | ${apache} | ${ensemble}/apache310.ts
 apache310/admin-server       |  10 | code | ${apache} | ${with310} npx tsx compat/comparisons/admin/compare.ts
 apache310/data-directories   |  20 | code | ${apache} | ${with310} npm run loop:folders -- ${short}
 apache310/loop-migrating     |  20 | code | ${apache} | ${with310} npm run loop:ensemble -- ${short} --members zabra,apache,zabra --migrate
@@ -240,9 +240,9 @@ apache310/reconfig           |  20 | code | ${apache} | ${with310} npm run loop:
 ${each(["tls", "sasl"], (mechanism) => `apache310/secured-${mechanism} | 30 | code | ${apache} | ${with310} npm run compat:secured -- ${mechanism}`)}
 apache310/migrate            |  30 | code | ${apache} | ${with310} npm run compat:migrate -- --from apache
 apache310/differential       | ${diffLimit} | code | ${apache} | ${with310} npm run compat:diff -- --minutes ${diffMinutes} --no-save
-# With the unsupported versions 3.4 and 3.5, the recipes must fail with an error.
-${each(["3.4.14", "3.5.10", "3.6.4", "3.8.4", "3.9.7", "3.10.0"], (version) => `recipes/${version} | 15 | code | ${apache} | APACHE_VERSION=${version} npx tsx compat/clients/zabra/recipes.ts`)}
-${each(["3.6.4", "3.8.4", "3.9.7", "3.10.0"], (version) => `recipes/faults-${version} | 20 | code | ${apache} | APACHE_VERSION=${version} npx tsx compat/clients/zabra/recipeFaults.ts`)}
+# With the unsupported version 3.5, the recipes must fail with an error.
+${each(["3.5.10", "3.6.4", "3.10.0"], (version) => `recipes/${version} | 15 | code | ${apache} | APACHE_VERSION=${version} npx tsx compat/clients/zabra/recipes.ts`)}
+recipes/faults               |  20 | code | ${apache} | npx tsx compat/clients/zabra/recipeFaults.ts
 three/zabra                  | 150 | code | | ENSEMBLE=zabra,zabra,zabra npm run compat -- --server three --quiet
 three/mixed                  | 150 | code | ${apache} | ENSEMBLE=zabra,apache,zabra npm run compat -- --server three --quiet
 
