@@ -23,11 +23,10 @@ Runs the selected checks, or all of the command's checks. Each result is saved w
 
   .ci/run 1 2                            run tiers 1 and 2
   .ci/run golden-wire 'suite-*'          run one check, and the checks whose names match
-  SHARE=25 npm run nightly -- ensemble   run one group, with a quarter of each loop
+  SHARE=500 npm run nightly -- ensemble  run one group, with loops that are five times as long
   .ci/run --all --resume                 run everything that has not passed on this commit
 
-SHARE scales the nightly's loops and seed counts, in percent. Its differential fuzzer runs for DIFF_MINUTES
-(default: 60) on each of DIFF_SEEDS (default: 1 2 3 random).
+SHARE scales the durations and seed counts of the loops outside the tiers, in percent (default: 100).
 `;
 
 /** GitHub stops a job after 360 minutes. The rest is for installing tools and uploading logs. */

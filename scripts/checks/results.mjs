@@ -23,8 +23,7 @@ import { listChecks } from "./table.mjs";
  * @property {number} seconds
  * @property {string} logFile Exists only after a failure.
  *
- * @typedef {Omit<Inputs, "paths"> & Outcome & { name: string, command: string, size: string }} Result `size` lists the
- *   variables that changed the command, such as "SHARE=10", and is empty for the full check.
+ * @typedef {Omit<Inputs, "paths"> & Outcome & { name: string, share: number }} Result
  */
 
 const resultsFile = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "zabra", "checks.jsonl");
@@ -74,29 +73,14 @@ function readInputs(root, readsDocs) {
 }
 
 /**
- * Returns the variables that have changed a check's command, or "" for the full check.
+ * Returns the size of a check's loop in percent, which is 100 unless SHARE has changed its command.
  *
- * @param {string} name
- * @param {string} command
- * @returns {string}
+ * @param {Pick<Check, "name" | "command">} check
+ * @returns {number}
  */
-export function formatSize(name, command) {
-  if (listChecks().some((check) => check.name === name && check.command === command)) return "";
-  return ["SHARE", "DIFF_MINUTES", "DIFF_SEEDS"]
-    .filter((variable) => process.env[variable])
-    .map((variable) => `${variable}=${process.env[variable]?.replace(/.* .*/, "'$&'")}`)
-    .join(" ");
-}
-
-/**
- * Returns whether a run has tested at least as much as `command` does.
- *
- * @param {Result} result
- * @param {string} command
- * @returns {boolean}
- */
-function isAsLargeAs(result, command) {
-  return result.size === "" || result.command === command;
+export function getShare({ name, command }) {
+  const isDefault = listChecks().some((check) => check.name === name && check.command === command);
+  return isDefault ? 100 : Number(process.env["SHARE"]);
 }
 
 /** The saved results that apply to a checkout. */
@@ -147,11 +131,10 @@ export class SavedResults {
     const { paths, commit, hash } = inputs;
     const changedPath = paths.find((path) => this.#readMtime(path) !== this.#mtimeByPath.get(path));
     if (changedPath !== undefined) throw new Error(`${changedPath} has been changed during the run`);
-    const { name, command } = check;
-    const size = formatSize(name, command);
+    const result = { name: check.name, share: getShare(check), commit, hash, ...outcome };
     mkdirSync(dirname(resultsFile), { recursive: true });
     // The leading line break ends a line that a crash has left incomplete.
-    appendFileSync(resultsFile, `\n${JSON.stringify({ name, command, size, commit, hash, ...outcome })}`);
+    appendFileSync(resultsFile, `\n${JSON.stringify(result)}`);
   }
 
   /**
@@ -165,7 +148,7 @@ export class SavedResults {
   }
 
   /**
-   * Returns the check's failures, the last failure that no run of that size has passed since, and the passes
+   * Returns the check's failures, the last failure that no run of at least that size has passed since, and the passes
    * since the last failure, oldest first.
    *
    * @param {Check} check
@@ -180,7 +163,7 @@ export class SavedResults {
     const openFailure = failures.findLast((failure) =>
       results
         .slice(results.indexOf(failure))
-        .every((result) => result.failed > 0 || !isAsLargeAs(result, failure.command)),
+        .every((result) => result.failed > 0 || result.share < failure.share),
     );
     return {
       failures,
@@ -190,14 +173,14 @@ export class SavedResults {
   }
 
   /**
-   * Returns a pass of the full check or of the same command, in which no part was skipped.
+   * Returns a pass of at least the check's size, in which no part was skipped.
    *
    * @param {Check} check
    * @returns {Result | undefined}
    */
   findPass(check) {
     return this.#find(check).passes.findLast(
-      (pass) => isAsLargeAs(pass, check.command) && pass.skippedParts.length === 0,
+      (pass) => pass.share >= getShare(check) && pass.skippedParts.length === 0,
     );
   }
 
@@ -213,7 +196,7 @@ export class SavedResults {
     const pass = passes.at(-1);
     if (pass === undefined) return { state: "not run", notes };
     const skips = pass.skippedParts.map((part) => `skipped ${part}`);
-    return { state: "passed in part", notes: [pass.size, ...skips, ...notes].filter(Boolean) };
+    return { state: "passed in part", notes: [pass.share < 100 ? `SHARE=${pass.share}` : "", ...skips, ...notes].filter(Boolean) };
   }
 
   /**
@@ -223,16 +206,7 @@ export class SavedResults {
    * @returns {{ text: string, hasAllPassed: boolean }}
    */
   formatStatus(checks) {
-    // DIFF_SEEDS adds rows that the table otherwise lacks. Their failures are listed with their group.
-    const tableNames = new Set(listChecks().map(({ name }) => name));
-    const addedChecks = [...new Map(this.#results.map((result) => [result.name, result])).values()]
-      .filter(({ name }) => !tableNames.has(name))
-      .flatMap(({ name, command }) => {
-        const sibling = checks.find(({ group }) => name.startsWith(`${group}/`));
-        return sibling === undefined ? [] : { ...sibling, name, command };
-      })
-      .filter((check) => this.#find(check).openFailure !== undefined);
-    const statuses = [...checks, ...addedChecks].map((check) => ({
+    const statuses = checks.map((check) => ({
       name: check.name,
       ...this.#getStatus(check),
     }));

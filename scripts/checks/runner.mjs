@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { formatSize, SavedResults } from "./results.mjs";
+import { getShare, SavedResults } from "./results.mjs";
 import { findMissingFile, runCheck } from "./runCheck.mjs";
 import { findMissingTool, formatInstallCommand, listMissingPackages } from "./tools.mjs";
 
@@ -225,13 +225,13 @@ export class Runner {
    */
   #finish(failed) {
     let passed = 0;
-    for (const [{ name, command }, outcome] of this.#outcomes) {
+    for (const [check, outcome] of this.#outcomes) {
       passed += outcome.passed;
       failed += outcome.failed;
-      if (outcome.failed > 0)
-        print(
-          `== ${name} failed; to repeat it: ${`${formatSize(name, command)} .ci/run`.trim()} ${name}\n${readTail(outcome.logFile, 15)}`,
-        );
+      if (outcome.failed === 0) continue;
+      const prefix = getShare(check) === 100 ? "" : `SHARE=${getShare(check)} `;
+      print(`== ${check.name} failed; to repeat it: ${prefix}.ci/run ${check.name}`);
+      print(readTail(outcome.logFile, 15));
     }
     if (failed > 0) print(`logs and scratch files are kept in ${this.#scratchDir}`);
     else spawnSync("rm", ["-rf", this.#scratchDir]);

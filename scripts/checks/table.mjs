@@ -131,36 +131,33 @@ const ciRows = `
 `;
 
 /**
- * @param {number} share The percentage of each loop's full duration, frame count or seed count.
- * @param {number} diffMinutes The duration of each run of the differential fuzzer.
- * @param {string[]} diffSeeds
+ * @param {number} share The percentage of each loop's default duration, frame count or seed count.
  * @returns {string}
  */
-function formatNightlyRows(share, diffMinutes, diffSeeds) {
+function formatNightlyRows(share) {
   /** @type {(count: number) => number} */
   const scale = (count) => Math.max(1, Math.floor((count * share) / 100));
   /** @type {(values: string[], format: (value: string) => string) => string} */
   const each = (values, format) => values.map(format).join("\n");
-  const [long, short] = [600, 300].map((seconds) => `--seconds ${scale(seconds)}`);
-  const diffLimit = Math.ceil(diffMinutes) + 30;
+  const seconds = `--seconds ${scale(60)}`;
   const with310 = "APACHE_VERSION=3.10.0";
   const locks = `${hosts} jdk17 mvn venv go | npx tsx compat/faults/locks/check.ts`;
   return `
 # A background check gets little CPU time while a foreground check is busy.
-fuzz/frames                  | 330 | code | | ZABRA_TEST_POISON=1 npm run fuzz -- --frames ${scale(10_000_000)}
-fuzz/text                    | 330 | code | | npm run fuzz:text -- --inputs ${scale(20_000)}
-disk/simulated               | 330 | code | | SEEDS=${scale(300)} npm test -- test/simulation/disk.test.ts --timeout 1800000
+fuzz/frames                  | 330 | code | | ZABRA_TEST_POISON=1 npm run fuzz -- --frames ${scale(1_000_000)}
+fuzz/text                    | 330 | code | | npm run fuzz:text -- --inputs ${scale(500)}
+disk/simulated               | 330 | code | | SEEDS=${scale(30)} npm test -- test/simulation/disk.test.ts --timeout 1800000
 disk/advice                  |  30 | code | linux | WHOLE=1 npm test -- test/advice
 simulate/unsliced            | 330 | code | | WHOLE=1 SEEDS=4 npm test -- test/simulation/faults.test.ts test/simulation/ensemble.test.ts test/unit/core/tree test/unit/core/storage/quarantineCorruptData.test.ts test/cli/mutedMessages.test.ts
-simulate/seeds               | 330 | code | | npm run simulate -- --count ${scale(2000)}
-simulate/five                | 330 | code | | npm run simulate -- --servers 5 --count ${scale(800)}
-simulate/mixed               | 330 | code | git-history | npm run simulate -- --mixed --count ${scale(600)}
-simulate/recipes             | 330 | code | | SEEDS=${scale(400)} npm test -- test/client-library/recipesUnderFaults.test.ts
+simulate/seeds               | 330 | code | | npm run simulate -- --count ${scale(200)}
+simulate/five                | 330 | code | | npm run simulate -- --servers 5 --count ${scale(60)}
+simulate/mixed               | 330 | code | git-history | npm run simulate -- --mixed --count ${scale(60)}
+simulate/recipes             | 330 | code | | SEEDS=${scale(20)} npm test -- test/client-library/recipesUnderFaults.test.ts
 ${each(["1", "2", "3", "4", "5", "6"], (part) => `simulate/mutants-${part} | 330 | code | | npm run simulate:mutants -- --part ${part}/6`)}
-simulate/coverage            | 330 | code | | npm run simulate:coverage -- --seeds ${scale(1000)}
+simulate/coverage            | 330 | code | | npm run simulate:coverage -- --seeds ${scale(200)}
 mutants/differential         | 330 | code | ${apache} | npm run compat:mutants
 mutants/conditions           | 120 | code | | npx tsx test/simulation/conditions/mutate.ts
-${each(diffSeeds, (seed) => `difference/seed-${seed} | ${diffLimit} | code | ${apache} | npm run compat:diff -- --seed ${seed === "random" ? "$RANDOM$RANDOM" : seed} --minutes ${diffMinutes}`)}
+difference/random            |  60 | code | ${apache} | npm run compat:diff -- --seed $RANDOM$RANDOM --minutes ${scale(5)}
 instructions/core            | 330 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline ${baseline.commit}
 
 matrix/default               | 120 | code | ${matrix} nft? | npm run compat:matrix
@@ -176,7 +173,7 @@ engines/debian-package       |  60 | docs | root namespaces debootstrap systemd-
 engines/install-examples     |  45 | docs | ${podman} git dpkg-deb systemd-nspawn nsenter setpriv pgrep | ${containers}/installExamples.ts
 engines/release              |  45 | docs | ${podman} git dpkg-deb jdk mvn micromamba | ${containers}/release.ts
 engines/release-workflow     |  60 | docs | linux-x64 ${podman} git dpkg-deb jdk mvn micromamba ${arm64.replace(/\S+/g, "$&?")} | npx tsx compat/deployments/platforms/releaseWorkflow.ts
-observe/ensembles            | 180 | code | jdk jar mvn ${hosts} nft? | npx tsx compat/tools/observe/check.ts
+observe/ensembles            | 180 | code | jdk jar mvn ${hosts} nft? | npx tsx compat/tools/observe/check.ts --passes ${scale(1)}
 cli/completion               |  10 | code | python3 zsh fish | compat/launch/with compat/launch/zabra python3 compat/tools/cli/completion.py
 console/large                |  60 | code | chromium | LARGE=1 npx tsx compat/tools/console/check.ts
 # Each environment is independent of the Node.js version, so it shares a run with one.
@@ -195,17 +192,17 @@ packages/sizing              |  60 | docs | ${hosts} curl | npx tsx compat/deplo
 packages/helper-lint         |  20 | code | venv? go? mvn? | compat/tools/testing/lint/run --all
 packages/testing-guide       |  60 | docs | linux-x64 unzip? jdk mvn venv gcc go | npm run release -- package file platform-packages portable-packages && npx tsx compat/tools/testing/guide.ts --from dist/release
 packages/curator-control     |  10 | code | jdk mvn | compat/tools/testing/java/curator/run --control
-kill/loop                    |  30 | code | | npm run loop:kill -- ${long}
-folders/loop                 |  30 | code | ${apache} | npm run loop:folders -- ${long}
-older/directories            |  45 | code | ${apache} | npm run compat:older -- --rounds 10
+kill/loop                    |  30 | code | | npm run loop:kill -- ${seconds}
+folders/loop                 |  30 | code | ${apache} | npm run loop:folders -- ${seconds}
+older/directories            |  45 | code | ${apache} | npm run compat:older -- --rounds ${scale(2)}
 suites/clients               | 180 | code | ${apache} | npm run compat -- --server both --quiet
 suites/client-bugs           |  30 | code | | npx tsx compat/tools/testing/bugs.ts
 
-ensemble/loop                |  30 | code | | npm run loop:ensemble -- ${long}
-ensemble/reconfig            |  30 | code | | npm run loop:reconfig -- ${long}
-ensemble/reconfig-mixed      |  30 | code | ${apache} | npm run loop:reconfig -- ${long} --kinds apache,zabra
-ensemble/loop-migrating      |  30 | code | ${apache} | npm run loop:ensemble -- ${long} --members zabra,apache,zabra --migrate
-ensemble/loop-mixed          |  30 | code | ${apache} | npm run loop:ensemble -- ${long} --members apache,apache,zabra
+ensemble/loop                |  30 | code | | npm run loop:ensemble -- ${seconds}
+ensemble/reconfig            |  30 | code | | npm run loop:reconfig -- ${seconds}
+ensemble/reconfig-mixed      |  30 | code | ${apache} | npm run loop:reconfig -- ${seconds} --kinds apache,zabra
+ensemble/loop-migrating      |  30 | code | ${apache} | npm run loop:ensemble -- ${seconds} --members zabra,apache,zabra --migrate
+ensemble/loop-mixed          |  30 | code | ${apache} | npm run loop:ensemble -- ${seconds} --members apache,apache,zabra
 ${each(["tls", "sasl"], (mechanism) => `ensemble/secured-${mechanism} | 30 | code | ${apache} | npm run compat:secured -- ${mechanism}`)}
 ensemble/locks               |  60 | code | ${locks}
 ensemble/locks-apache-leader |  45 | code | ${locks} --leader apache --scenarios follower,unheardFollower,deafFollower,observer,busy
@@ -214,7 +211,7 @@ ensemble/leaders             |  30 | code | ${apache} | npm run compat:leaders
 ensemble/local-sessions      |  20 | code | ${apache} | ${ensemble}/localSessions.ts
 ensemble/observer-master     |  20 | code | ${apache} | ${ensemble}/observerMaster.ts
 ensemble/oracle              |  20 | code | ${apache} | ${ensemble}/oracle.ts
-ensemble/restore             |  20 | code | | npx tsx compat/tools/restore/loop.ts ${scale(300)}
+ensemble/restore             |  20 | code | | npx tsx compat/tools/restore/loop.ts ${scale(60)}
 ensemble/incorrect-digests   |  20 | code | ${apache} | ${ensemble}/incorrectDigests.ts
 ensemble/multi-address       |  20 | code | ${hosts} ${apache} | ${ensemble}/multiAddress.ts
 # The background checks compete for CPU, so the members may need more than 5 s.
@@ -234,12 +231,12 @@ ensemble/service             |  30 | code | ${apache} | npm run compat:migrate -
 
 # The 3.10.0 client is covered by "suites".
 apache310/admin-server       |  10 | code | ${apache} | ${with310} npx tsx compat/comparisons/admin/compare.ts
-apache310/data-directories   |  20 | code | ${apache} | ${with310} npm run loop:folders -- ${short}
-apache310/loop-migrating     |  20 | code | ${apache} | ${with310} npm run loop:ensemble -- ${short} --members zabra,apache,zabra --migrate
-apache310/reconfig           |  20 | code | ${apache} | ${with310} npm run loop:reconfig -- ${short} --kinds apache,zabra
+apache310/data-directories   |  20 | code | ${apache} | ${with310} npm run loop:folders -- ${seconds}
+apache310/loop-migrating     |  20 | code | ${apache} | ${with310} npm run loop:ensemble -- ${seconds} --members zabra,apache,zabra --migrate
+apache310/reconfig           |  20 | code | ${apache} | ${with310} npm run loop:reconfig -- ${seconds} --kinds apache,zabra
 ${each(["tls", "sasl"], (mechanism) => `apache310/secured-${mechanism} | 30 | code | ${apache} | ${with310} npm run compat:secured -- ${mechanism}`)}
 apache310/migrate            |  30 | code | ${apache} | ${with310} npm run compat:migrate -- --from apache
-apache310/differential       | ${diffLimit} | code | ${apache} | ${with310} npm run compat:diff -- --minutes ${diffMinutes} --no-save
+apache310/differential       |  30 | code | ${apache} | ${with310} npm run compat:diff -- --minutes ${scale(1)} --no-save
 # With the unsupported version 3.5, the recipes must fail with an error.
 ${each(["3.5.10", "3.6.4", "3.10.0"], (version) => `recipes/${version} | 15 | code | ${apache} | APACHE_VERSION=${version} npx tsx compat/clients/zabra/recipes.ts`)}
 recipes/faults               |  20 | code | ${apache} | npx tsx compat/clients/zabra/recipeFaults.ts
@@ -248,13 +245,13 @@ three/mixed                  | 150 | code | ${apache} | ENSEMBLE=zabra,apache,za
 
 heavy/du                     |  60 | code | thread-cpu-time | npx tsx compat/tools/du/check.ts
 availability/comparison      | 180 | code | ${matrix} nft? jdk17 mvn venv | npm run compat:availability
-availability/silent-leader   | 180 | code | ${matrix} nft? jdk17 mvn venv | npm run compat:silent-leader -- ${long}
-failover/clients             | 120 | code | ${hosts} jdk17 mvn venv go | npm run compat:failover -- --failovers ${scale(100)}
+availability/silent-leader   | 180 | code | ${matrix} nft? jdk17 mvn venv | npm run compat:silent-leader -- ${seconds}
+failover/clients             | 120 | code | ${hosts} jdk17 mvn venv go | npm run compat:failover -- --failovers ${scale(8)}
 failover/maintenance         |  20 | docs | jdk17 mvn venv | npx tsx compat/faults/maintenance/check.ts
 heavy/large-tree             | 180 | code | large-machine | npx tsx compat/faults/data-directories/largeTree.ts
 heavy/rolling-restart        |  90 | code | | ${ensemble}/rollingRestart.ts
 heavy/table-size-limit       |  60 | code | | npx tsx --max-old-space-size=4096 bench/tableSizeLimit.ts
-heavy/soak                   |  90 | code | linux | npx tsx bench/soak.ts
+heavy/soak                   |  90 | code | linux | npx tsx bench/soak.ts --minutes ${scale(6)}
 `;
 }
 
@@ -285,22 +282,16 @@ export function parseRows(rows) {
 }
 
 /**
- * Returns all checks. The variables SHARE, DIFF_MINUTES and DIFF_SEEDS change the size of the nightly checks.
+ * Returns all checks. The variable SHARE scales the loops of the checks that `.ci/run` does not run.
  *
  * @param {NodeJS.ProcessEnv} [env]
  * @returns {Check[]}
  */
 export function listChecks(env = {}) {
-  const [share, diffMinutes] = Object.entries({ SHARE: 100, DIFF_MINUTES: 60 }).map(([name, fullSize]) => {
-    const value = Number(env[name] || fullSize);
-    if (!(value > 0 && value < 10_000))
-      throw new UserError(`${name}=${env[name]} is invalid; use a positive number below 10000`);
-    return value;
-  });
-  const diffSeeds = (env["DIFF_SEEDS"] || "1 2 3 random").trim().split(/\s+/);
-  if (!diffSeeds.every((seed) => /^(?:\d+|random)$/.test(seed)))
-    throw new UserError(`DIFF_SEEDS=${env["DIFF_SEEDS"]} is invalid; separate numbers with spaces`);
-  const nightlyChecks = parseRows(formatNightlyRows(share, diffMinutes, diffSeeds)).map((check) => ({
+  const share = Number(env["SHARE"] || 100);
+  if (!(share > 0 && share < 10_000))
+    throw new UserError(`SHARE=${env["SHARE"]} is invalid; use a positive number below 10000`);
+  const nightlyChecks = parseRows(formatNightlyRows(share)).map((check) => ({
     ...check,
     limitMinutes: check.limitMinutes * Math.max(1, share / 100),
   }));

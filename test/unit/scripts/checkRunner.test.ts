@@ -216,7 +216,7 @@ describe(".ci/run and npm run nightly", () => {
     );
   });
 
-  it("does not take a reduced run for a full one", () => {
+  it("takes over a pass only for a run of the same size or a shorter one", () => {
     setTable(`a/loop | 1 | code | | ${trace("$SHARE")}`);
     const resume = (variables = {}) => (run("nightly --resume", variables), takeTrace());
     expect([resume({ SHARE: "10" }), resume({ SHARE: "10" })]).to.deep.equal(["10", ""]);
@@ -225,6 +225,7 @@ describe(".ci/run and npm run nightly", () => {
     expect(status).to.equal(1);
     appendFileSync(join(dir, ".cache/zabra/checks.jsonl"), '\n{"name":"an incomplete li');
     expect([resume(), resume({ SHARE: "20" })]).to.deep.equal(["100", ""]);
+    expect([resume({ SHARE: "500" }), resume({ SHARE: "200" })]).to.deep.equal(["500", ""]);
   });
 
   it("keeps a failure until a run of the same size passes", () => {
@@ -267,11 +268,11 @@ describe(".ci/run and npm run nightly", () => {
     expect([status, takeTrace()]).to.deep.equal([1, "install"]);
   });
 
-  it("lists the failure of a row that a variable has added", () => {
-    setTable(`a/seed-$SHARE | 1 | code | | ${pass}; test $SHARE = 100`);
-    const { status, output } = run("SHARE=7 nightly; nightly; nightly --status");
-    expect(output).to.include("to repeat it: SHARE=7 .ci/run a/seed-7");
-    expect(output).to.match(/== passed\n {2}a\/seed-100\n== failed\n {2}a\/seed-7 /);
+  it("keeps the failure of a longer run after the default size has passed", () => {
+    setTable(`a/loop | 1 | code | | ${pass}; test $SHARE = 100`);
+    const { status, output } = run("SHARE=700 nightly; nightly; nightly --status");
+    expect(output).to.include("to repeat it: SHARE=700 .ci/run a/loop");
+    expect(output).to.match(/== failed\n {2}a\/loop /);
     expect(status).to.equal(1);
   });
 });

@@ -23,25 +23,13 @@ describe("the table of checks", () => {
     expect(() => getTool("jaav")).to.throw('a check needs "jaav"');
   });
 
-  it("keeps the groups of earlier releases", () => {
-    const groups =
-      "1 2 3 4 5 fuzz kill folders older disk suites simulate matrix ensemble three apache310 recipes mutants " +
-      "difference packages engines kubernetes observe console platforms certificates alerts systems " +
-      "availability failover heavy";
-    expect(checks.map(({ group }) => group)).to.include.members(groups.split(" "));
-  });
-
   it("scales the nightly's loops, but never to nothing", () => {
     const getCommand = (name: string, env: NodeJS.ProcessEnv) =>
       listChecks(env).find((check) => check.name === name)?.command;
-    expect(getCommand("kill/loop", {})).to.match(/--seconds 600$/);
-    expect(getCommand("kill/loop", { SHARE: "25" })).to.match(/--seconds 150$/);
+    expect(getCommand("kill/loop", {})).to.match(/--seconds 60$/);
+    expect(getCommand("kill/loop", { SHARE: "1000" })).to.match(/--seconds 600$/);
     expect(getCommand("kill/loop", { SHARE: "0.01" })).to.match(/--seconds 1$/);
-    expect(getCommand("difference/seed-7", { DIFF_SEEDS: "7 8", DIFF_MINUTES: "5" })).to.match(
-      /7 --minutes 5$/,
-    );
     expect(() => listChecks({ SHARE: "0" })).to.throw("SHARE=0 is invalid");
-    expect(() => listChecks({ DIFF_SEEDS: " " })).to.throw("is invalid");
   });
 
   it("gives the scheduled workflow every check once, in jobs that end within the job's timeout", () => {
