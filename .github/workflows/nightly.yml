@@ -1,4 +1,4 @@
-# Runs every check in scripts/checks/table.mjs, in jobs that end within GitHub's limit of six hours.
+# Runs the tiers and the nightly groups of scripts/checks/table.mjs, in jobs that end within GitHub's limit of six hours.
 name: Nightly
 
 on:
@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - id: plan
         run: |
-          jobs=$(.ci/run --all --jobs)
+          jobs=$(node scripts/checks/main.mjs nightly --jobs 1 2 3 4 5 '*')
           echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
 
   checks:

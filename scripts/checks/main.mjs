@@ -18,7 +18,7 @@ Runs the selected checks, or all of the command's checks. Each result is saved w
   --resume  do not repeat the checks that have passed on this commit
   --status  show which checks have passed, failed and not run on this commit, and exit with 1 unless all passed
   --list    list the checks with their groups, time limits and commands
-  --all     select from the checks of both commands
+  --all     select from the whole table, including the groups that run only for a release
   --jobs    print the checks as a JSON list of jobs for GitHub Actions
 
   .ci/run 1 2                            run tiers 1 and 2
@@ -106,10 +106,10 @@ async function main() {
   const root = fileURLToPath(new URL("../..", import.meta.url));
   process.chdir(root);
   const [command, ...selectors] = positionals;
-  // The status describes the full checks, and covers both commands unless checks are selected.
+  // The status describes the default sizes, and covers the whole table unless checks are selected.
   const table = listChecks(values.status ? {} : process.env);
   const isAll = values.all || (values.status && selectors.length === 0);
-  const ownChecks = table.filter(({ isNightly }) => isAll || isNightly === (command === "nightly"));
+  const ownChecks = table.filter(({ schedule }) => isAll || schedule === command);
   const checks = selectChecks(table, ownChecks, selectors);
   if (values.list) process.stdout.write(formatList(checks));
   else if (values.jobs) process.stdout.write(`${JSON.stringify(planJobs(checks))}\n`);

@@ -1,5 +1,6 @@
 // @ts-check
-// The table of all checks. `.ci/run` runs the tiers 1 to 5, and `npm run nightly` runs the other groups.
+// The table of all checks. `.ci/run` runs the tiers 1 to 5, `npm run nightly` runs the groups that a change to
+// the server can break, and `.ci/run --all` adds the release groups.
 //
 //   name     "tier/name" or "group/name". The checks of a tier are selected without the prefix.
 //   minutes  The time limit. It is several times the usual duration, because machines vary widely.
@@ -17,7 +18,7 @@ import { UserError } from "../commands.mjs";
  * @typedef {object} Check
  * @property {string} name
  * @property {string} group
- * @property {boolean} isNightly
+ * @property {"ci" | "nightly" | "release"} schedule
  * @property {Phase} phase
  * @property {number} limitMinutes
  * @property {boolean} readsDocs
@@ -45,6 +46,9 @@ const phaseByGroup = {
   availability: "last",
   failover: "last",
 };
+
+/** The groups for packaging, platforms, third-party systems, other versions and extreme sizes. */
+const releaseGroups = "packages engines kubernetes platforms systems older apache310 recipes heavy".split(" ");
 
 /** @type {{ commit: string }} */
 const baseline = JSON.parse(
@@ -165,6 +169,9 @@ matrix/planted               |  60 | code | ${matrix} nft? | npm run compat:matr
 matrix/mixed                 |  90 | code | ${matrix} nft? ${apache} | npm run compat:matrix -- --servers mixed
 matrix/five                  |  90 | code | ${matrix} nft? | npm run compat:matrix -- --servers zabra --size 5
 kubernetes/cluster           | 120 | docs | ${podman} nft containerd ctr openssl micromamba git-history | ${containers}/kubernetes.ts
+kubernetes/pod-scaling       |  60 | docs | root bwrap ${hosts} python3 | npx tsx compat/deployments/deploy/scaling.ts --all
+kubernetes/bitnami-chart     |  15 | code | bwrap ${hosts} ${apache} | npx tsx compat/deployments/deploy/bitnamiChart.ts
+kubernetes/bitnami-chart-sasl|  15 | code | bwrap ${hosts} ${apache} | npx tsx compat/deployments/deploy/bitnamiChart.ts --customized
 engines/compose              |  45 | docs | ${podman} micromamba | ${containers}/compose.ts
 engines/image-swap           |  45 | docs | ${podman} | ${containers}/imageSwap.ts
 engines/compare-example      |  30 | docs | ${podman} jlink mvn | ${containers}/compareExample.ts
@@ -181,10 +188,11 @@ platforms/node-image         |  60 | docs | linux | scripts/testOn.sh --node ima
 platforms/node-26-crlf       |  60 | docs | linux git | scripts/testOn.sh --node 26 --crlf -- test
 # This environment makes some tests skip on purpose. The other rows run them.
 platforms/node-22-loopback   |  60 | docs | ${hosts} | set -o pipefail; scripts/testOn.sh --node 22 --loopback -- test | sed 's/^skipped: /not run here: /'
+platforms/node-24-tls-memory |  45 | code | | npx tsx compat/faults/certificates/memory.ts 24
 platforms/wine               |  40 | code | linux-x64 wine wineserver? | npx tsx compat/deployments/platforms/smoke.ts wine
 platforms/arm64              |  30 | code | linux-x64 ${arm64} | npx tsx compat/deployments/platforms/smoke.ts arm64
 certificates/rotation        |  30 | code | | npx tsx compat/faults/certificates/rotation.ts
-${each(["20", "24"], (version) => `certificates/memory-node-${version} | 45 | code | | npx tsx compat/faults/certificates/memory.ts ${version}`)}
+certificates/memory          |  45 | code | | npx tsx compat/faults/certificates/memory.ts 20
 alerts/prometheus            |  90 | code | prometheus gcc prlimit | npx tsx compat/tools/alerts/check.ts
 ${each(["kafka", "solr"], (system) => `systems/${system} | 45 | code | jdk17 mvn | npx tsx compat/systems/check.ts ${system}`)}
 packages/managers            |  45 | docs | | npm run compat:managers
@@ -217,9 +225,6 @@ ensemble/multi-address       |  20 | code | ${hosts} ${apache} | ${ensemble}/mul
 # The background checks compete for CPU, so the members may need more than 5 s.
 ensemble/address-changes     |  20 | code | ${hosts} | ${ensemble}/addressChanges.ts --lag 6000 --most 10000
 ensemble/scale               |  20 | code | ${hosts} | ${ensemble}/scale.ts
-ensemble/pod-scaling         |  60 | docs | root bwrap ${hosts} python3 | npx tsx compat/deployments/deploy/scaling.ts --all
-ensemble/bitnami-chart       |  15 | code | bwrap ${hosts} ${apache} | npx tsx compat/deployments/deploy/bitnamiChart.ts
-ensemble/bitnami-chart-sasl  |  15 | code | bwrap ${hosts} ${apache} | npx tsx compat/deployments/deploy/bitnamiChart.ts --customized
 ensemble/membership-guide    |  30 | docs | ${hosts} curl | npx tsx compat/deployments/manual/membership.ts
 ensemble/stalls              |  45 | code | | npm run compat:stalls
 ensemble/rolling-upgrade     |  30 | code | git-history | ${ensemble}/rollingUpgrade.ts
@@ -267,11 +272,11 @@ export function parseRows(rows) {
     const match = rowPattern.exec(row);
     if (match === null) throw new UserError(`scripts/checks/table.mjs has an invalid row: ${row}`);
     const [, fullName, group, shortName, minutes, reads, needs, command] = match;
-    const isNightly = !/^\d$/.test(group);
+    const isTier = /^\d$/.test(group);
     return {
-      name: isNightly ? fullName : shortName,
+      name: isTier ? shortName : fullName,
       group,
-      isNightly,
+      schedule: isTier ? "ci" : releaseGroups.includes(group) ? "release" : "nightly",
       phase: phaseByGroup[group] ?? "foreground",
       limitMinutes: Number(minutes),
       readsDocs: reads === "docs",

@@ -92,7 +92,7 @@ describe(".ci/run and npm run nightly", () => {
     expect(run(".ci/run").output).to.match(/\n4 passed, 0 failed, 0 skipped\n$/);
     expect(takeTrace()).to.equal("test kill");
     for (const [commandLine, expectedTrace] of [
-      ["nightly", "loop soak"],
+      ["nightly", "loop"],
       ["nightly kill", "loop"],
       [".ci/run kill", "kill"],
       [".ci/run heavy", "soak"],

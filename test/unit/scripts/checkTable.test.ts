@@ -32,11 +32,11 @@ describe("the table of checks", () => {
     expect(() => listChecks({ SHARE: "0" })).to.throw("SHARE=0 is invalid");
   });
 
-  it("gives the scheduled workflow every check once, in jobs that end within the job's timeout", () => {
-    const args = ["scripts/checks/main.mjs", "ci", "--all", "--jobs"];
+  it("gives the scheduled workflow every check but the release groups once, in jobs that end within the job's timeout", () => {
+    const args = ["scripts/checks/main.mjs", "nightly", "--jobs", "1", "2", "3", "4", "5", "*"];
     const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8", env: {} });
     const jobs = (JSON.parse(stdout) as { checks: string }[]).map((job) => job.checks.split(" "));
-    expect(jobs.flat()).to.deep.equal(names);
+    expect(jobs.flat()).to.deep.equal(checks.flatMap(({ name, schedule }) => (schedule === "release" ? [] : name)));
     const workflow = parse(readFileSync(".github/workflows/nightly.yml", "utf8"));
     for (const job of jobs) {
       const limits = checks.filter(({ name }) => job.includes(name)).map(({ limitMinutes }) => limitMinutes);
