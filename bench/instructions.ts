@@ -4,10 +4,10 @@
 // access. Requires valgrind and takes several minutes per workload.
 //
 //   npx tsx bench/instructions.ts [--top 50] [set-100B ...]
-//   npx tsx bench/instructions.ts --baseline COMMIT [set-100B ...]
+//   npx tsx bench/instructions.ts --baseline COMMIT|release [set-100B ...]
 //
-// With --baseline, also measures that commit, and fails for each workload that needs over 3% more
-// instructions than it did there. The default is then every workload.
+// With --baseline, also measures that commit or the last release, and fails for each workload that needs over
+// 3% more instructions than it did there. The default is then every workload.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { repoRoot } from "../compat/harness/paths.ts";
+import { baseline } from "../compat/releases/baseline.ts";
 import { bundleToFile } from "../scripts/bundleModules.mjs";
 import { printTotals, report } from "../test/harness/results.ts";
 import { coreWorkloads } from "./coreWorkloads.ts";
@@ -188,8 +189,10 @@ try {
   await bundleToFile(join(repoRoot, "bench", "core.ts"), program);
   if (values.baseline === undefined)
     await printProfiles(program, positionals.length === 0 ? ["set-100B"] : positionals);
-  else
-    await compareWithCommit(program, values.baseline, positionals.length === 0 ? workloadNames : positionals);
+  else {
+    const commit = values.baseline === "release" ? baseline.commit : values.baseline;
+    await compareWithCommit(program, commit, positionals.length === 0 ? workloadNames : positionals);
+  }
 } finally {
   rmSync(dir, { recursive: true, force: true });
 }

@@ -196,7 +196,10 @@ export class SavedResults {
     const pass = passes.at(-1);
     if (pass === undefined) return { state: "not run", notes };
     const skips = pass.skippedParts.map((part) => `skipped ${part}`);
-    return { state: "passed in part", notes: [pass.share < 100 ? `SHARE=${pass.share}` : "", ...skips, ...notes].filter(Boolean) };
+    return {
+      state: "passed in part",
+      notes: [pass.share < 100 ? `SHARE=${pass.share}` : "", ...skips, ...notes].filter(Boolean),
+    };
   }
 
   /**

@@ -9,7 +9,6 @@
 //   needs    Outside tools from tools.mjs. If one is missing, the check is skipped. A tool that
 //            ends in "?" is installed if possible, but only a part of the check needs it.
 //   command  A Bash command that prints "N passed, N failed" or the summary of Mocha or pytest.
-import { readFileSync } from "node:fs";
 import { UserError } from "../commands.mjs";
 
 /**
@@ -48,12 +47,10 @@ const phaseByGroup = {
 };
 
 /** The groups for packaging, platforms, third-party systems, other versions and extreme sizes. */
-const releaseGroups = "packages engines kubernetes platforms systems older apache310 recipes heavy".split(" ");
-
-/** @type {{ commit: string }} */
-const baseline = JSON.parse(
-  readFileSync(new URL("../../compat/releases/baseline/release.json", import.meta.url), "utf8"),
+const releaseGroups = "packages engines kubernetes platforms systems older apache310 recipes heavy".split(
+  " ",
 );
+
 /** Counts a tool that prints no totals as one test. */
 const countAsOne = "&& echo 1 passed, 0 failed";
 const apache = "java mvn";
@@ -162,7 +159,7 @@ simulate/coverage            | 330 | code | | npm run simulate:coverage -- --see
 mutants/differential         | 330 | code | ${apache} | npm run compat:mutants
 mutants/conditions           | 120 | code | | npx tsx test/simulation/conditions/mutate.ts
 difference/random            |  60 | code | ${apache} | npm run compat:diff -- --seed $RANDOM$RANDOM --minutes ${scale(5)}
-instructions/core            | 330 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline ${baseline.commit}
+instructions/core            | 330 | code | valgrind git-history | npx tsx bench/instructions.ts --baseline release
 
 matrix/default               | 120 | code | ${matrix} nft? | npm run compat:matrix
 matrix/planted               |  60 | code | ${matrix} nft? | npm run compat:matrix -- --planted

@@ -36,7 +36,9 @@ describe("the table of checks", () => {
     const args = ["scripts/checks/main.mjs", "nightly", "--jobs", "1", "2", "3", "4", "5", "*"];
     const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8", env: {} });
     const jobs = (JSON.parse(stdout) as { checks: string }[]).map((job) => job.checks.split(" "));
-    expect(jobs.flat()).to.deep.equal(checks.flatMap(({ name, schedule }) => (schedule === "release" ? [] : name)));
+    expect(jobs.flat()).to.deep.equal(
+      checks.flatMap(({ name, schedule }) => (schedule === "release" ? [] : name)),
+    );
     const workflow = parse(readFileSync(".github/workflows/nightly.yml", "utf8"));
     for (const job of jobs) {
       const limits = checks.filter(({ name }) => job.includes(name)).map(({ limitMinutes }) => limitMinutes);
