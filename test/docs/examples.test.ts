@@ -22,7 +22,7 @@ const declarations: Coverage = {
   reason: "The blocks are type declarations that are generated from the source.",
 };
 
-/** The checks under compat/deployments/containers run nightly, because they need a container engine or a cluster. */
+/** The checks under compat/deployments/containers run for a release, because they need a container engine. */
 const coverageByPage: Readonly<Record<string, Coverage>> = {
   "README.md": manualCheck,
   "deploy/chart/README.md": {
