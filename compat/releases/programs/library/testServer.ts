@@ -13,7 +13,6 @@ import {
   type TreeSpec,
 } from "zabra";
 import { connect, queue } from "zabra/client";
-import type { TreeSpec } from "zabra/testing";
 import { findFreePort, findFreePortRange } from "../../../../test/harness/freePorts.ts";
 import { assertMatches, check, waitUntil } from "../support/checks.ts";
 import { parsePort } from "../support/ports.ts";
