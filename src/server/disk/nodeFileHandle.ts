@@ -1,4 +1,4 @@
-import { close, constants, fdatasync, fstat, ftruncate, open, read, statfs, write } from "node:fs";
+import { close, constants, fdatasync, fstat, ftruncate, open, read, stat, statfs, write } from "node:fs";
 import { promisify } from "node:util";
 import type { FileHandle } from "../../core/storage/fileSystem.ts";
 
@@ -39,6 +39,12 @@ export async function reopenForSyncedWrites(fd: number): Promise<number | null> 
   const path = `/proc/self/fd/${fd}`;
   try {
     if (!syncedWriteFileSystems.has((await promisify(statfs)(path)).type)) return null;
+    // On Deno, the number is not the kernel's descriptor, so the path leads to an unrelated file.
+    const [file, target] = await Promise.all([
+      statFd(fd, { bigint: true }),
+      promisify(stat)(path, { bigint: true }),
+    ]);
+    if (file.dev !== target.dev || file.ino !== target.ino) return null;
     return await promisify(open)(path, constants.O_WRONLY | constants.O_DSYNC);
   } catch {
     // For example, /proc is not mounted, or no descriptor is free.
