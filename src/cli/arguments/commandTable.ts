@@ -616,8 +616,7 @@ export const commands = {
     summary: "Replace the value of a znode",
     arguments: {
       ...znodeArgument,
-      "[value]":
-        "the new value, or - for standard input (default: standard input, unless it is empty or a terminal)",
+      "[value]": "the new value, or - for standard input",
     },
     options: { file: valueFileOption, ifVersion: ifVersionOption, ...znodeOptions },
   },

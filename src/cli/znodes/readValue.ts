@@ -40,15 +40,6 @@ export async function readValue(args: ArgumentsOf<"set" | "create">): Promise<Ui
   return Buffer.from(text);
 }
 
-/**
- * Resolves with what is piped to the command, or with undefined if there is nothing. Otherwise, `zabra set
- * /a $unset` in a cron job would erase the value.
- */
-export async function readPipedValue(): Promise<Uint8Array | undefined> {
-  const data = process.stdin.isTTY ? undefined : await readInput("-");
-  return data?.length === 0 ? undefined : data;
-}
-
 /** Whether standard input is a pipe or a file with content. Does not read from it. */
 export function hasRedirectedInput(): boolean {
   try {

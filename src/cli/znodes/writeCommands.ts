@@ -17,7 +17,7 @@ import { parseAcl } from "../shell/zkCliCommands.ts";
 import { printMessage } from "../terminal/progress.ts";
 import { deleteSubtree, deleteZnode } from "./deleteSubtree.ts";
 import { awaitWrite, ZnodeExitCode } from "./errors.ts";
-import { hasRedirectedInput, readPipedValue, readValue } from "./readValue.ts";
+import { hasRedirectedInput, readValue } from "./readValue.ts";
 import { checkPath, runZnodeCommand, toJsonStat } from "./runZnodeCommand.ts";
 
 const emptyValue = new Uint8Array(0);
@@ -33,11 +33,11 @@ function printWriteResult(output: ShellOutput, result: { path: string; [field: s
 
 export async function runSet(args: ArgumentsOf<"set">): Promise<number> {
   const path = checkPath(args.positionals[0]);
-  const data = (await readValue(args)) ?? (await readPipedValue());
+  const data = await readValue(args);
   if (data === undefined)
     throw new ZabraError(
       "missing value",
-      'specify it after the path ("" for an empty value), with --file, or on standard input',
+      'specify it after the path ("" for an empty value), with --file, or as - to read standard input',
     );
   return runZnodeCommand("set", args, async ({ session, output }) => {
     const client = await session.getClient();
@@ -58,10 +58,11 @@ export async function runCreate(args: ArgumentsOf<"create">): Promise<number> {
   const acl = parseAclOption(args.values.acl);
   const isRestricted = !acl.some(({ perms, id }) => id.scheme === "world" && perms === Perms.ALL);
   const value = await readValue(args);
-  // The input may belong to a loop such as `while read path`, so it is not read.
+  // The input may belong to a loop such as `while read path`, or may be meant as the value.
   if (value === undefined && hasRedirectedInput())
-    printMessage(
-      'zabra create: the value is empty; add - after the path to read standard input, or "" to silence this note',
+    throw new ZabraError(
+      "missing value, although standard input is redirected",
+      'add - after the path to read the input, or "" for an empty value',
     );
   const data = value ?? emptyValue;
   const flags = sequential ? CreateMode.PERSISTENT_SEQUENTIAL : CreateMode.PERSISTENT;

@@ -115,6 +115,9 @@ describe("the znode commands", function () {
       );
     expect(await runWith("< /", "set", "/a", "-")).to.include("cannot read standard input");
     expect(await runWith("< /etc/passwd", "set", "--", "/a", "-")).to.include("use --file -");
+    expect(await runWith("< /etc/passwd", "set", "/a")).to.include("missing value");
+    expect(await runWith("< /etc/passwd", "create", "/piped")).to.include("missing value");
+    expect(await zk.exists("/piped")).to.equal(null);
     expect(await readText("/a")).to.equal("old");
     expect(await runWith("> /dev/full", "create", "-s", "/a/n", "x")).to.include(
       "/a/n0000000000 has succeeded",
