@@ -154,7 +154,7 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   },
   "core/storage/misnamedSnapshots.ts": {
     "rename the file to snapshot": "serves a backup that is renamed as the server says",
-    "move all other snapshots and": "serves a backup that is renamed as the server says",
+    "move the file to another": "serves a backup that is renamed as the server says",
   },
   "core/storage/startupRecovery.ts": {
     "unmount the volume": "keeps all writes if a volume that hides the logs is unmounted",

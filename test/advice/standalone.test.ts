@@ -320,24 +320,16 @@ describe("advice for a standalone server", function () {
     await expectRecovered(fresh, paths);
   });
 
-  it("serves a backup that is renamed as the server says, even after writes to the empty tree", async () => {
+  it("serves a backup that is renamed as the server says", async () => {
     await write(dirs, [], { snapCount: 2 });
     const fresh = getDirs("fresh");
-    const [freshSnapshots, freshLogs] = [fresh.dataDir, fresh.dataLogDir].map((dir) =>
-      join(dir, "version-2"),
-    );
+    const freshSnapshots = join(fresh.dataDir, "version-2");
     const [newest] = listSnapshots().toSorted(
       (a, b) => parseInt(b.split(".").at(-1) ?? "", 16) - parseInt(a.split(".").at(-1) ?? "", 16),
     );
     cpSync(newest, join(freshSnapshots, "backup.bin"));
-    const others = Array.from({ length: 20 }, (_, i) => `/other${i}`);
-    const [file] = readAdvice(
-      await write(fresh, others),
-      /(\S+) looks like a snapshot.*move all other snapshots and all logs, also those in dataLogDir/,
-    );
+    const [file] = readAdvice(await getStartError(fresh), /(\S+) looks like a snapshot.*rename the file/);
     const [zxid] = readAdvice(await runCommand(`zabra snapshot ${file} | tail -n 1`), /0x([0-9a-f]+)/);
-    moveFiles(freshSnapshots, join(root, "other"), "snapshot.");
-    moveFiles(freshLogs, join(root, "other"), "log.");
     renameSync(file, join(freshSnapshots, `snapshot.${zxid}`));
     await expectRecovered(fresh, paths);
   });

@@ -1,4 +1,5 @@
 import { ZabraError } from "../../util/zabraError.ts";
+import { readExistingTextFile } from "./atomicFile.ts";
 import type { FileSystem } from "./fileSystem.ts";
 import { getParentDir, type StorageDirs } from "./findDataFiles.ts";
 import type { RecoveryListener, RecoveryOptions } from "./types.ts";
@@ -41,17 +42,29 @@ export async function findInitializeDirs(fileSystem: FileSystem, dirs: StorageDi
   return foundDirs;
 }
 
+/** What zkServer-initialize.sh writes to the `initialize` file. ZooKeeper ignores the content. */
+export const firstStartContent = "first start\n";
+
 /**
- * Deletes the `initialize` file next to version-2 and returns whether it existed. With db.autocreate=false,
- * this file is required to create a new database (spec/disk.md#empty-data). DIFFERS: ZooKeeper checks only
- * dataLogDir, even though zkServer-initialize.sh creates the file in dataDir.
+ * Deletes the `initialize` file next to version-2, and returns its meaning or null if it did not exist. With
+ * db.autocreate=false, this file is required to create a new database (spec/disk.md#empty-data). A file that
+ * the operator has created also lets a member vote without its data. The script's file does not, because the
+ * script also prepares replaced disks.
+ *
+ * DIFFERS: ZooKeeper checks only dataLogDir, even though zkServer-initialize.sh creates the file in dataDir.
  */
-export async function consumeInitializeFile(fileSystem: FileSystem, dirs: StorageDirs): Promise<boolean> {
+export async function consumeInitializeFile(
+  fileSystem: FileSystem,
+  dirs: StorageDirs,
+): Promise<"firstStart" | "override" | null> {
   const parents = await findInitializeDirs(fileSystem, dirs);
+  let isOverride = false;
   for (const parent of parents) {
+    isOverride ||= (await readExistingTextFile(fileSystem, `${parent}/initialize`)) !== firstStartContent;
     await fileSystem.remove(`${parent}/initialize`);
-    // The file also lets a member vote without its data, so it must not reappear after a power failure.
+    // An override must not reappear after a power failure.
     await fileSystem.syncDirectory(parent);
   }
-  return parents.length > 0;
+  if (parents.length === 0) return null;
+  return isOverride ? "override" : "firstStart";
 }

@@ -41,6 +41,8 @@ export const expectedDirectoryIdFileName = "expectedDirectoryId";
 export const newestLogFileName = "newestLog";
 /** See `finalSnapshot.ts`. */
 export const finalSnapshotPrefix = "finalSnapshot.";
+/** Precedes the regular name of a final snapshot that startup has kept for the operator. */
+export const unusedSnapshotPrefix = "unused-";
 /**
  * Name of the file that holds a member's last zxid at a graceful shutdown. ZooKeeper and every Zabra release
  * write currentEpoch through this name whenever they synchronize, so the record never outlives that zxid.

@@ -10,7 +10,12 @@
 import { formatHex, parseHex, toHexString } from "../../../protocol/zxidAndHex.ts";
 import { isError } from "../../util/errorInspection.ts";
 import { readTextFile, replaceTextFile } from "./atomicFile.ts";
-import { finalSnapshotPrefix, formatSnapshotName, shutdownRecordFileName } from "./fileNames.ts";
+import {
+  finalSnapshotPrefix,
+  formatSnapshotName,
+  shutdownRecordFileName,
+  unusedSnapshotPrefix,
+} from "./fileNames.ts";
 import { hasErrorCode, type FileSystem } from "./fileSystem.ts";
 import type { SnapshotFile, StorageDirs, StorageFiles } from "./findDataFiles.ts";
 import { locateTxn } from "./truncation.ts";
@@ -89,13 +94,13 @@ export async function consumeFinalSnapshot(
   const regularName = formatSnapshotName(snapshot.zxid, "none");
   if (snapshot.name === recovery.loadedName) return fileSystem.rename(path, `${dir}/${regularName}`);
   if (snapshot.zxid <= recovery.lastZxid) return fileSystem.remove(path);
-  await fileSystem.rename(path, `${dir}/unused-${regularName}`);
+  await fileSystem.rename(path, `${dir}/${unusedSnapshotPrefix}${regularName}`);
   const reason =
     `the data ends at ${formatHex(recovery.lastZxid)}, but this server had transactions up to ` +
     `${formatHex(snapshot.zxid)} when it shut down`;
   const advice =
     `unless you removed them on purpose, check dataLogDir. They are also in the snapshot ${path}, which ` +
-    `startup renames to unused-${regularName}. To recover them, rename it to ${regularName} while the server ` +
+    `startup renames to ${unusedSnapshotPrefix}${regularName}. To recover them, rename it to ${regularName} while the server ` +
     "is stopped, before the ensemble accepts new writes";
   listener.warn(`${reason}; ${advice}`, { code: "MISSING_DATA", reason, advice });
 }

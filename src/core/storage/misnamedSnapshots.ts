@@ -1,4 +1,11 @@
-import { formatSnapshotName, isDataFile, parseSnapshotName } from "./fileNames.ts";
+import { ZabraError } from "../../util/zabraError.ts";
+import {
+  finalSnapshotPrefix,
+  formatSnapshotName,
+  isDataFile,
+  parseSnapshotName,
+  unusedSnapshotPrefix,
+} from "./fileNames.ts";
 import type { FileSystem } from "./fileSystem.ts";
 import type { SnapshotFile } from "./findDataFiles.ts";
 import { inspectSnapshot } from "./snapshotFormat.ts";
@@ -41,35 +48,50 @@ export async function fixSnapshotSuffix(
  */
 const maxInspectedFiles = 20;
 
-/**
- * Warns if an otherwise empty directory contains a snapshot that is not named `snapshot.<zxid>`. Like
- * ZooKeeper, the server ignores the file and starts with an empty tree, which is probably not what the
- * operator intended.
- */
-export async function warnIfMisnamedSnapshot(
-  fileSystem: FileSystem,
-  dir: string,
-  listener: RecoveryListener,
-): Promise<void> {
+/** Returns the path of a snapshot in an otherwise empty directory that is not named `snapshot.<zxid>`. */
+async function findMisnamedSnapshot(fileSystem: FileSystem, dir: string): Promise<string | null> {
   const entries = (await fileSystem.list(dir)) ?? [];
-  const candidates = entries.filter(({ name }) => !isDataFile(name) && !name.endsWith(".tmp"));
+  // The server's own extra snapshots remain if an operator resets it by deleting log.* and snapshot.*.
+  const candidates = entries.filter(
+    ({ name }) =>
+      !isDataFile(name) &&
+      !name.endsWith(".tmp") &&
+      !name.startsWith(finalSnapshotPrefix) &&
+      !name.startsWith(unusedSnapshotPrefix),
+  );
   for (const { name } of candidates.slice(0, maxInspectedFiles)) {
     const file = await fileSystem.open(`${dir}/${name}`, "r");
-    let problem: string | null;
     try {
-      ({ problem } = await inspectSnapshot(file));
+      if ((await inspectSnapshot(file)).problem === null) return `${dir}/${name}`;
     } finally {
       await file.close();
     }
-    if (problem !== null) continue;
-    const reason =
-      `${dir}/${name} looks like a snapshot, but is not read because of its name: the server starts ` +
-      "with an empty tree";
-    listener.warn(
-      `${reason}. If it is a backup, stop the server, rename the file to snapshot.<zxid>, and move ` +
-        "all other snapshots and all logs, also those in dataLogDir, to another directory. The writes since " +
-        "this start are then not served. `zabra snapshot <file>` prints the zxid on its last line",
-      { code: "MISSING_DATA", reason },
-    );
   }
+  return null;
+}
+
+/**
+ * Returns whether a misnamed snapshot keeps a member from creating a database, so that it must sync from a
+ * leader. Throws for a standalone server.
+ *
+ * DIFFERS: ZooKeeper ignores the file, and serves an empty tree.
+ */
+export async function checkMisnamedSnapshot(
+  fileSystem: FileSystem,
+  dir: string,
+  canSyncFromLeader: boolean,
+  listener: RecoveryListener,
+): Promise<boolean> {
+  const path = await findMisnamedSnapshot(fileSystem, dir);
+  if (path === null) return false;
+  const reason = `${path} looks like a snapshot, but is not read because of its name, and there is no other data`;
+  const advice =
+    "to serve it, rename the file to snapshot.<zxid> while the server is stopped. `zabra snapshot <file>` " +
+    "prints the zxid on its last line. To start with an empty tree, move the file to another directory";
+  if (!canSyncFromLeader) throw new ZabraError(reason, advice, { code: "MIXED_FOLDERS" });
+  listener.warn(`${reason}, so this server does not vote until it has synced with a leader; ${advice}`, {
+    code: "MISSING_DATA",
+    reason,
+  });
+  return true;
 }

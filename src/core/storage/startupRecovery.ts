@@ -31,7 +31,7 @@ import {
 } from "./logGapsAndDuplicates.ts";
 import { classifyTail, findLastWrittenLog, readLog, type LogScan } from "./logReader.ts";
 import type { LogVerdict } from "./logTrust.ts";
-import { fixSnapshotSuffix, warnIfMisnamedSnapshot } from "./misnamedSnapshots.ts";
+import { checkMisnamedSnapshot, fixSnapshotSuffix } from "./misnamedSnapshots.ts";
 import { inspectSnapshot } from "./snapshotFormat.ts";
 import { readSnapshot, type Inflater } from "./snapshotReader.ts";
 import type { RecoveryListener, RecoveryOptions, SnapshotSink, TxnSink } from "./types.ts";
@@ -202,8 +202,8 @@ export interface RecoveryResult {
   readonly replayedLogs: readonly LogFile[];
   /** Number of snapshots and logs in the directories. */
   readonly fileCount: number;
-  /** Whether the operator created the `initialize` file. Recovery deletes the file. */
-  readonly hadInitializeFile: boolean;
+  /** Whether the operator created the `initialize` file by hand. Recovery deletes the file. */
+  readonly hasOverride: boolean;
   /** Whether this member lost its logs and has not synced with a leader since. See `logTrust.ts`. */
   readonly hasLostLogs: boolean;
 }
@@ -269,12 +269,19 @@ export async function recover(
     );
   if (loadedZxid !== null && shutdown === null)
     warnIfLogsLost(dirs, files, verdictBeforeReplay, loadedZxid, listener);
-  const hadInitializeFile = await consumeInitializeFile(fileSystem, dirs);
+  const hasMisnamedSnapshot =
+    loadedZxid === null &&
+    logs.length === 0 &&
+    (await checkMisnamedSnapshot(fileSystem, dirs.snapshots, options.canSyncFromLeader === true, listener));
+  const initializeFile = await consumeInitializeFile(fileSystem, dirs);
+  const hasOverride = initializeFile === "override";
   if (loadedZxid === null) {
-    const hasDatabase = logs.length > 0 || hadInitializeFile || canStartEmpty(dirs, options, listener);
+    const hasDatabase =
+      logs.length > 0 ||
+      hasOverride ||
+      (!hasMisnamedSnapshot && (initializeFile !== null || canStartEmpty(dirs, options, listener)));
     snapshotSink.reset();
     snapshotSink.finishSnapshot(0n);
-    if (logs.length === 0) await warnIfMisnamedSnapshot(fileSystem, dirs.snapshots, listener);
     if (!hasDatabase)
       return {
         lastZxid: -1n,
@@ -283,7 +290,7 @@ export async function recover(
         txnBytes: 0,
         replayedLogs: [],
         fileCount,
-        hadInitializeFile,
+        hasOverride,
         hasLostLogs: verdictBeforeReplay.hasLostLogs,
       };
   }
@@ -320,7 +327,7 @@ export async function recover(
     await fileSystem.remove(`${dirs.snapshots}/${shutdownRecordFileName}`);
   await fileSystem.syncDirectory(dirs.snapshots);
   if (dirs.logs !== dirs.snapshots) await fileSystem.syncDirectory(dirs.logs);
-  return { ...replayResult, snapshotZxid: loadedZxid, fileCount, hadInitializeFile, hasLostLogs };
+  return { ...replayResult, snapshotZxid: loadedZxid, fileCount, hasOverride, hasLostLogs };
 }
 
 /**

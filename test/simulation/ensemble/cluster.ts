@@ -1,3 +1,4 @@
+import { firstStartContent } from "../../../src/core/storage/dbAutocreate.ts";
 import type { LearnerHandler } from "../../../src/core/zab/leader/learnerHandler.ts";
 import { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
 import { SeededRandom } from "../random.ts";
@@ -78,9 +79,9 @@ export class Cluster {
     for (const sid of this.sids) {
       this.replaceServer(sid, options.config);
       this.#clockRates.set(sid, 0.99 + random.next() * 0.02);
-      // Create the marker file that zkServer-initialize.sh leaves for the first start.
+      // Create the marker file of the first start. Server 1 gets the one of Zabra's own script.
       if (!this.settings.storage.dbAutocreate)
-        this.getDisk(sid).putFile("/data/initialize", new Uint8Array(0));
+        this.getDisk(sid).putFile("/data/initialize", Buffer.from(sid === 1n ? firstStartContent : ""));
     }
   }
 

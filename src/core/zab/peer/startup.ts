@@ -30,7 +30,7 @@ export async function loadPeerData(
     : checkRepairable(fileSystem, dir, corruption));
   const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
   data.repairTimesMs = await readRepairTimes(fileSystem, dir);
-  data.hasOverride = recovery?.hadInitializeFile ?? false;
+  data.hasOverride = recovery?.hasOverride ?? false;
   if (recovery?.hasLostLogs === true) data.markLogsLost();
   if (corruption !== null) data.discard(corruption);
   return data;

@@ -10,8 +10,8 @@ describe("the initialize file", () => {
     it(`does not reappear at ${path} after a power failure`, async () => {
       const disk = new SimulatedDisk();
       disk.putFile(path, new Uint8Array(0));
-      expect(await consumeInitializeFile(disk, dirs)).to.equal(true);
+      expect(await consumeInitializeFile(disk, dirs)).to.equal("override");
       for (let seed = 1; seed <= 20; seed++)
-        expect(await consumeInitializeFile(disk.crash(new SeededRandom(seed)), dirs)).to.equal(false);
+        expect(await consumeInitializeFile(disk.crash(new SeededRandom(seed)), dirs)).to.equal(null);
     });
 });

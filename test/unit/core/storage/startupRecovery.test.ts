@@ -466,15 +466,14 @@ describe("data directory handling during recovery", () => {
         expect(error?.message).to.match(expectedError);
       }));
 
-  it("warns about a snapshot that is ignored because of its file name", () =>
+  it("does not start empty beside a snapshot that has a wrong name", () =>
     withSplitDirs(async (dataDir) => {
       const dir = join(dataDir, "../unnamed");
       mkdirSync(dir);
       writeFileSync(join(dir, "backup"), loadValidBackups().gz);
       writeFileSync(join(dir, "notes"), "x");
-      const { lastZxid, warnings } = await runRecovery(dir);
-      expect([lastZxid, warnings.length]).to.deep.equal(["0x0", 1]);
-      expect(warnings[0]).to.match(/unnamed\/backup looks like a snapshot, but is not read/);
+      const { error } = await runRecovery(dir);
+      expect(error?.message).to.match(/unnamed\/backup looks like a snapshot, but is not read/);
     }));
 
   it("checks a long zeroed range for later records only in the newest log that has transactions", () =>

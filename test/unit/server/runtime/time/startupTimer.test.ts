@@ -16,7 +16,7 @@ describe("StartupTimer", () => {
         txnBytes: 0,
         replayedLogs: [],
         fileCount: 1,
-        hadInitializeFile: false,
+        hasOverride: false,
         hasLostLogs: false,
       },
       2,
