@@ -34,6 +34,7 @@ import { flushOutput, shutdownFlushTimeoutMs, stopSignals } from "../signals.ts"
 import { withProgress } from "../terminal/progress.ts";
 import { ChangeSummary, writeChanges } from "../transfer/applyImportOrRestore.ts";
 import { readCopySource } from "../transfer/readServerTree.ts";
+import { findRequestLimit } from "../transfer/requestLimit.ts";
 import { getPositiveOption, quoteArgument, type CommandContext, type ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
 import { CommandExit, type ShellOutput } from "./output.ts";
@@ -330,13 +331,25 @@ const cpCommand: ShellCommand = {
           `${quoteArgument(copySource.from)}, edit the paths in the output, and import it with ` +
           `--sequence-max ${sequenceSkips}`,
       );
+    const maxRequestBytes = await findRequestLimit(client.zk, summary.requestSizes).catch(
+      (error: unknown) => {
+        throw error instanceof ZabraError
+          ? new CliError(`nothing was copied because ${error.message}`)
+          : error;
+      },
+    );
     const controller = new AbortController();
     const onSignal = (signalName: NodeJS.Signals): void => controller.abort(signalName);
     for (const name of stopSignals) process.once(name, onSignal);
     try {
       const combinedSignal = AbortSignal.any([signal, controller.signal]);
       await withProgress(`copying ${args[0]}`, () =>
-        writeChanges(client.zk, summary.cachedChanges ?? planCopy(copySource), combinedSignal),
+        writeChanges(
+          client.zk,
+          summary.cachedChanges ?? planCopy(copySource),
+          maxRequestBytes,
+          combinedSignal,
+        ),
       );
     } catch (error) {
       const isTargetConflict = error instanceof NodeExistsError && error.path === copySource.to;

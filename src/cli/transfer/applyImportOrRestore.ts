@@ -7,7 +7,6 @@ import {
   changeDescriptions,
   changesToOps,
   diffTrees,
-  maxRequestBytes,
   planHeadroomChanges,
   type Change,
   type DesiredState,
@@ -26,6 +25,7 @@ import { formatCount, setProgress, withProgress } from "../terminal/progress.ts"
 import { formatRestrictedAclWarning, planInterimAcls, type AclChange } from "./interimAcls.ts";
 import { correctQuotaData, formatQuotaWarning, isQuotaDataRejected } from "./malformedQuotas.ts";
 import { createRequestSender, explainServerError, isSuperUser } from "./readServerTree.ts";
+import { findRequestLimit, RequestSizes } from "./requestLimit.ts";
 
 /** Maximum number of transactions in flight. The server executes them in order. */
 const maxConcurrentTxns = 4;
@@ -36,12 +36,14 @@ const maxConcurrentAclWrites = 256;
  * waits for the in-flight transactions and then rejects with the first `ZooKeeperError`. ACLs are set last,
  * because they could otherwise block the remaining writes.
  *
+ * @param maxRequestBytes The result of `findRequestLimit`.
  * @param interimAcls ACLs to set before anything else is written.
  * @param onAclRestricted Called with the final ACL of each znode that is created with a read-only ACL.
  */
 export async function writeChanges(
   zk: ZooKeeper,
   changes: Iterable<Change>,
+  maxRequestBytes: number,
   signal?: AbortSignal,
   interimAcls: readonly AclChange[] = [],
   onAclRestricted?: (change: AclChange) => void,
@@ -67,7 +69,7 @@ export async function writeChanges(
     onAclRestricted?.(change);
   };
   const batches = batchOps(
-    changesToOps(deferAclChanges(), hasSuperuserAccess ? onRestrictiveAcl : null),
+    changesToOps(deferAclChanges(), hasSuperuserAccess ? onRestrictiveAcl : null, maxRequestBytes),
     maxRequestBytes,
   );
   await runJobs(batches, maxConcurrentTxns, signal, async (ops) => {
@@ -171,6 +173,7 @@ export async function reconcile(
         "sure that there is enough free disk space",
     );
   checkSequenceSkips(summary, options.maxSequenceSkips);
+  let maxRequestBytes = await findRequestLimit(zk, summary.requestSizes);
   if (!skipConfirmation && !(await confirm("no changes were made"))) return ExitCode.UNEXPECTED_ERROR;
   const confirmedChanges = new ConfirmedChanges();
   let quotaHeadroomState: "enough" | "needed" | "made" = "enough";
@@ -186,7 +189,7 @@ export async function reconcile(
         const interimAcls = await planInterimAcls(zk, summary.aclsToRestrict, currentZnodes);
         for (const change of interimAcls) onAclRestricted(change);
         await withProgress("writing", () =>
-          writeChanges(zk, changesToApply, signal, interimAcls, onAclRestricted),
+          writeChanges(zk, changesToApply, maxRequestBytes, signal, interimAcls, onAclRestricted),
         );
         if (quotaHeadroomState !== "needed") break;
         quotaHeadroomState = "made";
@@ -204,6 +207,7 @@ export async function reconcile(
       confirmedChanges.add(summary);
       currentZnodes = await readCurrentZnodes(interruptedMessage);
       summary = await summarize(computeChanges(), interruptedMessage);
+      if (!summary.isEmpty) maxRequestBytes = await findRequestLimit(zk, summary.requestSizes);
       const unconfirmedChanges = await summarize(
         confirmedChanges.filterUnconfirmed(summary.cachedChanges ?? computeChanges()),
         interruptedMessage,
@@ -303,6 +307,7 @@ export class ChangeSummary {
   readonly #aclChanges: AclChange[] = [];
   /** Estimated number of transaction log bytes that advancing the sequence counters adds on each server. */
   sequenceSkipBytes = 0;
+  readonly requestSizes = new RequestSizes();
   /**
    * The total amount by which sequence counters must be advanced, and the znode with the largest increase.
    */
@@ -329,6 +334,7 @@ export class ChangeSummary {
     this.#counts.set(kind, count + 1);
     if (count === 0) this.#samplePaths.set(kind, []);
     if (count < maxDisplayedPaths) this.#samplePaths.get(kind)?.push(path);
+    this.requestSizes.add(change);
     this.#cachedChanges?.push(change);
     if ((this.#cachedChanges?.length ?? 0) > maxCachedChanges) this.#cachedChanges = null;
     if (change.kind === "acl") this.#aclChanges.push(change);

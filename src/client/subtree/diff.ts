@@ -280,7 +280,7 @@ function createSequenceSkipChange(
 }
 
 /** The default value of jute.maxbuffer. */
-export const maxRequestBytes = 0xfffff;
+export const defaultMaxRequestBytes = 0xfffff;
 
 /**
  * Maximum number and total size of the sequence counter increments that are sent in the same transaction as
@@ -301,22 +301,24 @@ export type LockCallback = (path: string, acl: readonly ACL[]) => void;
  *
  * @param onLock Called for each znode that gets a temporary read-only ACL. Only a superuser can write under
  * that ACL, so pass null otherwise.
+ * @param maxRequestBytes The server's jute.maxbuffer.
  */
 export function* changesToOps(
   changes: Iterable<Change>,
   onLock: LockCallback | null,
+  maxRequestBytes = defaultMaxRequestBytes,
 ): Generator<OpGroup, undefined> {
   // Hold back each create until the next change is known, because that change may advance the new znode's
   // sequence number.
   let pendingCreate: Extract<Change, { kind: "create" }> | null = null;
   for (const change of changes) {
     if (pendingCreate !== null && change.path !== pendingCreate.path) {
-      yield* generateCreateOps(pendingCreate);
+      yield* generateCreateOps(pendingCreate, maxRequestBytes);
       pendingCreate = null;
     }
     if (change.kind === "create") pendingCreate = change;
     else if (change.kind === "raise") {
-      yield* generateSequenceSkipOps(change, pendingCreate, onLock);
+      yield* generateSequenceSkipOps(change, pendingCreate, onLock, maxRequestBytes);
       pendingCreate = null;
     } else if (change.kind === "set") {
       const { path, data, version } = change;
@@ -324,7 +326,7 @@ export function* changesToOps(
     } else if (change.kind === "delete")
       yield { type: OpCode.delete, record: { path: change.path, version: change.version } };
   }
-  if (pendingCreate !== null) yield* generateCreateOps(pendingCreate);
+  if (pendingCreate !== null) yield* generateCreateOps(pendingCreate, maxRequestBytes);
 }
 
 function toCreateOp(
@@ -340,6 +342,7 @@ function toCreateOp(
  */
 function* generateCreateOps(
   change: Extract<Change, { kind: "create" }>,
+  maxRequestBytes: number,
   acl?: readonly ACL[],
 ): Generator<OpGroup, undefined> {
   const { path, znode } = change;
@@ -362,6 +365,7 @@ function* generateSequenceSkipOps(
   { path, count, child }: Extract<Change, { kind: "raise" }>,
   pendingCreate: Extract<Change, { kind: "create" }> | null,
   onLock: LockCallback | null,
+  maxRequestBytes: number,
 ): Generator<OpGroup, undefined> {
   const skipOps = [buildCreateOp(child, null), buildDeleteOp(child)];
   const headroomBytes =
@@ -378,7 +382,7 @@ function* generateSequenceSkipOps(
       ? getEffectiveAcl(pendingCreate.znode).map(({ perms, id }) => ({ perms: perms & Perms.READ, id }))
       : undefined;
     // Clients must not see the new znode before its sequence number is correct.
-    if (inlineCount === 0) yield* generateCreateOps(pendingCreate, acl);
+    if (inlineCount === 0) yield* generateCreateOps(pendingCreate, maxRequestBytes, acl);
     else yield [toCreateOp(pendingCreate, acl), ...Array.from({ length: inlineCount }, () => skipOps).flat()];
   }
   for (let i = inlineCount; i < count; i++) yield skipOps;

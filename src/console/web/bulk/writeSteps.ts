@@ -4,7 +4,7 @@ import { NoAuthError, NoNodeError } from "../../../client/browser/browserClient.
 import { ignoreError } from "../../../client/ignoreError.ts";
 import { batchOps, estimateOpBytes, getOpPath, sendBatch } from "../../../client/subtree/batchOps.ts";
 import { maxSkippedSequences, maxTransactionBytes } from "../../../client/subtree/copy.ts";
-import { changesToOps, maxRequestBytes, type Change } from "../../../client/subtree/diff.ts";
+import { changesToOps, defaultMaxRequestBytes, type Change } from "../../../client/subtree/diff.ts";
 import { isQuotaStatsPath } from "../../../client/subtree/systemPaths.ts";
 import { isSameData } from "../../../client/subtree/znodeSource.ts";
 import { isSameAcl } from "../../../core/auth/aclFormat.ts";
@@ -53,7 +53,7 @@ export async function planChanges(
     );
   const helperPaths = new Set(sequenceAdvances.map(({ child }) => child));
   const toSteps = async (stepChanges: readonly Change[]): Promise<WriteStep[]> => {
-    const batches = await task.collect(batchOps(changesToOps(stepChanges, null), maxRequestBytes));
+    const batches = await task.collect(batchOps(changesToOps(stepChanges, null), defaultMaxRequestBytes));
     let totalBytes = 0;
     const canUseSingleMulti = batches.every((ops) =>
       ops.every((op) => (totalBytes += estimateOpBytes(op)) <= maxTransactionBytes),
