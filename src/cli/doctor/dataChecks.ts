@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { formatHex, getCounter } from "../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../core/jvm/strings.ts";
+import { highSequence, maxSequence } from "../../core/requests/writes/sequenceLimit.ts";
 import { isCorruptionError } from "../../core/storage/errors.ts";
 import { finalSnapshotPrefix, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { describeLogEnd } from "../../core/storage/logFormat.ts";
@@ -227,9 +228,6 @@ function checkZnodeSizes({ tree }: DryRunResult, { maxBuffer }: DataLocation): F
   ];
 }
 
-const maxSequence = 2 ** 31 - 1;
-/** The counter value from which the doctor warns, which leaves 7% of the numbers. */
-const highSequence = 2e9;
 const maxReportedCounters = 5;
 
 /** Reports the parents that have used up their sequence numbers, or soon will. */
@@ -242,8 +240,8 @@ function checkSequenceCounters({ tree }: DryRunResult): Finding[] {
         ? `the sequence counter of ${path} has stopped at ${maxSequence}`
         : `the sequence counter of ${path} is at ${counter}, and stops at ${maxSequence}`,
     loss:
-      "none, but at the limit, sequential creates under that znode fail with NodeExists or reuse numbers, " +
-      "which breaks locks and queues",
+      "none, but at the limit, sequential creates under that znode fail, which stops locks and queues. " +
+      "ZooKeeper reuses numbers instead",
     next:
       path === "/"
         ? "if clients create sequential znodes there, configure them to use another parent znode"

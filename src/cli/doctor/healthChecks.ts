@@ -83,6 +83,12 @@ const adviceByCode: Readonly<Record<Exclude<HealthCondition["code"], "client_rec
     loss: "none, but a frozen leader may be replaced later, which disconnects clients and can cost short sessions",
     next: "check that server for pauses and CPU throttling, and check the network",
   },
+  sequence_high: {
+    kind: "sequence",
+    weight: "todo",
+    loss: "none, but at the limit, sequential creates under that znode fail, which stops locks and queues",
+    next: "find the znode in the server's log, and recreate it or let its clients use another parent",
+  },
   certificate_expiring: {
     kind: "certificate",
     weight: "todo",

@@ -12,6 +12,7 @@ import { RequestThrottleQueue } from "./limits/requestThrottle.ts";
 import { ServerState } from "./serverState.ts";
 import { RequestRecorder } from "./telemetry/requestAndCommitMetrics.ts";
 import { Prep } from "./writes/prep.ts";
+import { SequenceLimit } from "./writes/sequenceLimit.ts";
 
 /**
  * Extends the server state with the components that manage client connections and their output. These
@@ -36,7 +37,16 @@ export class CoreContext extends ServerState {
     const { options, tree, metrics, stats, clock, effects, watches, role, lastProcessedZxid } = this;
     const quotaReporter = new QuotaReporter(metrics, effects, clock);
     const ensemble = role.kind === "leader" ? role.ensemble : null;
-    this.prep = new Prep(options.prep, tree, options.access, lastProcessedZxid, quotaReporter, ensemble);
+    const sequenceLimit = new SequenceLimit(effects, (path) => tree.getSequenceCounter(path));
+    this.prep = new Prep(
+      options.prep,
+      tree,
+      options.access,
+      lastProcessedZxid,
+      quotaReporter,
+      sequenceLimit,
+      ensemble,
+    );
     this.recorder = new RequestRecorder(this, this.prep.changes);
     this.rejectionLog = new RejectionLog(effects, clock);
     this.memory = new MemoryAdmission(this.rejectionLog);

@@ -219,6 +219,11 @@ export class TreeReader {
     };
   }
 
+  getSequenceCounter(path: string): number {
+    const ref = this.find(path);
+    return ref === noNode ? 0 : this.getStatBlock(ref).getInt(this.getStatOffset(ref) + StatOffset.cversion);
+  }
+
   /** Returns up to `maxCount` znodes whose sequence counter is at least `minCounter`. */
   findHighSequenceCounters(minCounter: number, maxCount: number): { path: string; counter: number }[] {
     const { names, slotCount } = this.nodes;

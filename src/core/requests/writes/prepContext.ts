@@ -5,6 +5,7 @@ import type { QuotaReporter } from "../../tree/quota/quotaMetrics.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { EnsembleState } from "../../zab/quorum/quorumConfig.ts";
 import { OutstandingChanges } from "./outstandingChanges.ts";
+import type { SequenceLimit } from "./sequenceLimit.ts";
 import type { PreparedOp } from "./txnOp.ts";
 
 /** Settings that enable features of the data tree. */
@@ -56,6 +57,7 @@ export class PrepContext {
   readonly changes: OutstandingChanges;
   readonly access: AccessControl;
   readonly quotaReporter: QuotaReporter;
+  readonly sequenceLimit: SequenceLimit;
   /** The ensemble's configuration state, or null on a standalone server. */
   readonly ensemble: EnsembleState | null;
   /** True under memory pressure, when writes that grow the tree are rejected. */
@@ -69,6 +71,7 @@ export class PrepContext {
     access: AccessControl,
     lastZxid: bigint,
     quotaReporter: QuotaReporter,
+    sequenceLimit: SequenceLimit,
     ensemble: EnsembleState | null,
   ) {
     this.settings = settings;
@@ -77,6 +80,7 @@ export class PrepContext {
     this.access = access;
     this.lastZxid = lastZxid;
     this.quotaReporter = quotaReporter;
+    this.sequenceLimit = sequenceLimit;
     this.ensemble = ensemble;
   }
 }

@@ -16,6 +16,7 @@ import { StatOffset, writeNewStat } from "../../tree/znode/statLayout.ts";
 import type { PendingNode } from "./outstandingChanges.ts";
 import type { PrepContext, PrepResult, Submission } from "./prepContext.ts";
 import { checkQuota } from "./quotaEnforcement.ts";
+import { highSequence } from "./sequenceLimit.ts";
 import type { PreparedOp } from "./txnOp.ts";
 
 type CreateOpCode =
@@ -58,6 +59,13 @@ export function prepareCreate(
   if (parent === null) return ErrorCode.NONODE;
   if (!context.access.isAllowed(parent.acl, Perms.CREATE, request.authIds)) return ErrorCode.NOAUTH;
   const parentCVersion = parent.getInt(StatOffset.cversion);
+  // Pending creates can overflow the counter, so it is compared as an unsigned number.
+  if (
+    parentCVersion >>> 0 >= highSequence &&
+    isSequential(createRequest.flags) &&
+    !context.sequenceLimit.admit(createRequest.path.slice(0, slashIndex) || "/", parentCVersion >>> 0)
+  )
+    return ErrorCode.BADARGUMENTS;
   const path = isSequential(createRequest.flags)
     ? buildSequentialPath(createRequest.path, parentCVersion)
     : createRequest.path;

@@ -123,6 +123,7 @@ export function getReadiness(sources: HealthSources, isPublic = false): HealthRe
     slowSyncs: sources.disk.slowSyncs ?? [],
     connectivity: inputs.connectivity,
     falseAlarm: stateMachines.peer?.falseAlarm ?? null,
+    highSequence: stateMachines.core?.prep.sequenceLimit.findHighestCounter() ?? null,
     certificateExpiries: sources.getCertificateExpiries(),
   }).concat(checkClients(sources, isPublic));
   const response = {

@@ -6,6 +6,7 @@ import {
   type Connectivity,
   type FalseAlarm,
 } from "../../../core/metrics/healthChecks.ts";
+import { maxSequence } from "../../../core/requests/writes/sequenceLimit.ts";
 import { describeDisconnect, type DisconnectCode } from "../../runtime/disconnects.ts";
 import { loopWindowMs, minLoopDisconnects, type ReconnectLoop } from "../../runtime/disconnectTracker.ts";
 
@@ -17,6 +18,7 @@ export const warningCodes = [
   "certificate_expiring",
   "leader_timeout_raised",
   "client_reconnecting",
+  "sequence_high",
 ] as const;
 export type WarningCode = (typeof warningCodes)[number];
 
@@ -50,6 +52,8 @@ export interface WarningInputs {
   readonly slowSyncs: readonly SlowSync[];
   readonly connectivity: Connectivity | null;
   readonly falseAlarm: FalseAlarm | null;
+  /** See `SequenceLimit.findHighestCounter`. */
+  readonly highSequence: number | null;
   readonly certificateExpiries: Readonly<Record<CertificateAudience, number>>;
 }
 
@@ -84,6 +88,11 @@ export function getHealthWarnings(inputs: WarningInputs): HealthWarning[] {
     warnings.push({ code: "voters_missing", text: formatUnresponsiveServers(connectivity.unresponsiveSids) });
   if (inputs.falseAlarm !== null)
     warnings.push({ code: "leader_timeout_raised", text: formatFalseAlarm(inputs.falseAlarm) });
+  if (inputs.highSequence !== null)
+    warnings.push({
+      code: "sequence_high",
+      text: `a znode's sequence counter is at ${inputs.highSequence}, and sequential creates under it fail from ${maxSequence} on`,
+    });
   for (const audience of certificateAudiences) {
     const expiryMs = certificateExpiries[audience];
     if (expiryMs > wallMs && expiryMs - wallMs < certificateWarningMs)

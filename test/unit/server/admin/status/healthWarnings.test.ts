@@ -8,6 +8,7 @@ const dayMs = 86_400_000;
 const healthyInputs: WarningInputs = {
   monotonicMs: 100_000,
   wallMs: 0,
+  highSequence: null,
   lastRejection: { timeMs: 0, limit: "maxCnxns" },
   slowSyncs: [10_000, 98_000, 99_000].map((timeMs) => ({ timeMs, elapsedMs: 1300 })),
   connectivity: {
