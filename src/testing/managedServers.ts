@@ -27,15 +27,6 @@ import { escapeInvisible } from "../util/escapeInvisible.ts";
 import { ExitCode } from "../util/exitCodes.ts";
 import { ZabraError } from "../util/zabraError.ts";
 
-/**
- * Like ZooKeeper, does not lock the data directory. A suite may reuse the directory of a server that it never
- * closed, and locking would start a process for each server.
- */
-const unlockedDisk: typeof diskBackend = {
-  ...diskBackend,
-  lockDataDirs: async () => ({ release: () => undefined }),
-};
-
 const ELECTION_CHECK_INTERVAL_MS = 1000;
 const MAX_PRINTED_WARNINGS = 1000;
 
@@ -97,7 +88,7 @@ async function handleRequest(request: URLSearchParams, serverById: Map<string, S
     warnOnce("audit.enable: successful writes are not shown; set zookeeper.log.level=info or audit.file");
   // If the audit log can read the level, it repeats that warning at each start.
   const log = createLog(level, printMessage, isAuditHidden ? null : { level });
-  const server = new Server(loaded.config, unlockedDisk, { log });
+  const server = new Server(loaded.config, diskBackend, { log });
   await server.start();
   name = `zabra (port ${server.address.port})`;
   // At the more verbose levels, the server logs the reason itself.

@@ -2,10 +2,12 @@ package zabra;
 
 import java.io.File;
 import java.io.IOException;
+import java.net.BindException;
 import java.nio.file.Files;
-import java.util.Collections;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
@@ -20,6 +22,7 @@ final class ManagedServer {
   private File jaasFile;
   private String id;
   private int port;
+  private boolean isStopped;
 
   private ManagedServer() {}
 
@@ -45,12 +48,15 @@ final class ManagedServer {
     for (String name : new String[] {"config:dataDir", "config:dataLogDir"}) {
       if (fields.containsKey(name)) directories.add(new File(fields.get(name).trim()).getCanonicalPath());
     }
+    stopServersInSameDirectory(config.getProperty("clientPort", ""));
     JaasSections jaas = new JaasSections(config);
     replaceJaasFields(fields, jaas);
     String[] reply = requestStart(fields, jaas.hasKerberos()).split(" ");
     id = reply[0];
     port = Integer.parseInt(reply[1]);
-    register();
+    synchronized (RUNNING_SERVERS) {
+      RUNNING_SERVERS.add(this);
+    }
   }
 
   /** Makes the server read a copy of the sections, and no other JAAS file. */
@@ -83,19 +89,25 @@ final class ManagedServer {
     }
   }
 
-  /** Records this server as running, and warns if another running server uses one of its directories. */
-  private void register() {
+  /**
+   * A suite may reuse the directory of a server that it never closed. ZooKeeper then runs both servers, which
+   * overwrite each other's transactions.
+   */
+  private void stopServersInSameDirectory(String clientPort) throws BindException {
+    List<ManagedServer> others;
     synchronized (RUNNING_SERVERS) {
-      for (ManagedServer other : RUNNING_SERVERS) {
-        if (other.process.hasExited() || Collections.disjoint(directories, other.directories)) continue;
-        Set<String> shared = new LinkedHashSet<>(directories);
-        shared.retainAll(other.directories);
-        System.err.println("zabra (port " + port + "): warn: the server on port " + other.port + " still uses "
-            + String.join(" and ", shared) + ". If both servers write, acknowledged writes can be lost, or a "
-            + "server can stop with a disk error; close the first server, or use another directory");
-        break;
+      others = new ArrayList<>(RUNNING_SERVERS);
+    }
+    for (ManagedServer other : others) {
+      Set<String> shared = new LinkedHashSet<>(directories);
+      shared.retainAll(other.directories);
+      if (other.process.hasExited() || shared.isEmpty()) continue;
+      if (clientPort.equals(String.valueOf(other.port))) {
+        throw new BindException("port " + other.port + " is in use by a server that is still running");
       }
-      RUNNING_SERVERS.add(this);
+      System.err.println("zabra (port " + other.port + "): warn: stopping this server, because a new server "
+          + "uses " + String.join(" and ", shared) + "; close the first server, or use another directory");
+      other.stop();
     }
   }
 
@@ -103,8 +115,10 @@ final class ManagedServer {
     return port;
   }
 
-  /** Returns once the ports and the data directory are free. */
-  void stop() {
+  /** Returns once the ports and the data directory are free. Has no effect on a stopped server. */
+  synchronized void stop() {
+    if (isStopped) return;
+    isStopped = true;
     try {
       process.call("stop", Map.of("server", id));
     } catch (IOException exited) {

@@ -233,13 +233,14 @@ class ProcessTest extends Clients {
   }
 
   @Test
-  void warnsAboutADirectoryThatARunningServerUses() throws Exception {
+  void stopsARunningServerWhoseDirectoryANewServerUses() throws Exception {
     ByteArrayOutputStream output = captureStandardError();
     TestingServer first = closeLater(new TestingServer());
     first.restart();
     assertEquals("", output.toString());
     closeLater(new TestingServer(-1, first.getTempDirectory()));
-    String expected = "still uses " + first.getTempDirectory().getCanonicalPath();
+    String expected = "a new server uses " + first.getTempDirectory().getCanonicalPath();
+    assertThrows(java.net.ConnectException.class, () -> new java.net.Socket("127.0.0.1", first.getPort()).close());
     assertTrue(output.toString().contains(expected), output.toString());
   }
 
