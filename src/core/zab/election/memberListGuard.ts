@@ -6,11 +6,12 @@
 import { PeerState } from "../../../../protocol/records/election.ts";
 import type { ReceivedNotification } from "./notifications.ts";
 import type { ElectionConfig } from "./types.ts";
-import type { ElectionView, VoterTable } from "./voters.ts";
+import type { ElectionView, Voter, VoterTable } from "./voters.ts";
 
 /**
  * How long a report counts unless the voter repeats it. A running voter responds to each resent vote, so only
- * the reports of unreachable voters expire.
+ * the reports of unreachable voters expire. A report of a leader never expires, because that voter may be the
+ * only one in this server's list that has the leader's writes.
  */
 const reportLifetimeMs = 5000;
 
@@ -55,8 +56,9 @@ export function hasReportOfOtherVoters(voters: VoterTable): boolean {
 }
 
 export function expireReports(voters: VoterTable, nowMs: number): void {
-  for (const sid of voters.filter(({ looking }) => hasExpired(looking.report?.receivedMs, nowMs)))
-    voters.update(sid).looking.report = null;
+  const isStale = ({ looking: { report } }: Voter): boolean =>
+    report?.hasLeader === false && hasExpired(report.receivedMs, nowMs);
+  for (const sid of voters.filter(isStale)) voters.update(sid).looking.report = null;
 }
 
 /**

@@ -47,7 +47,8 @@ export class MemberListRules {
 
   #getReports(nowMs: number): ReceivedVote[] {
     return [...this.#latestBySid.values()].flatMap(({ vote, receivedMs }) => {
-      const isCurrent = nowMs - receivedMs < reportLifetimeMs && vote.peerEpoch >= this.#local.currentEpoch;
+      const isFresh = vote.state !== PeerState.LOOKING || nowMs - receivedMs < reportLifetimeMs;
+      const isCurrent = isFresh && vote.peerEpoch >= this.#local.currentEpoch;
       return isCurrent && vote.config !== this.#membership.config.text ? [vote] : [];
     });
   }
