@@ -353,6 +353,18 @@ describe("advice for an ensemble member", function () {
     await expectRecovered();
   });
 
+  it("does not take the file of zkServer-initialize.sh for an override", async () => {
+    await stopAll();
+    wipe(second);
+    const file = `${second.dir}.cfg`;
+    writeConfig(file, { ...getDirs(second) });
+    await runCommand(`sh src/bin/zkServer-initialize.sh --configfile=${file} --myid=2`);
+    await launch(first);
+    await launchUntil(second, /so it does not vote/);
+    await start(third);
+    await expectRecovered();
+  });
+
   it("keeps all writes if the doctor's advice for a majority without logs is followed", async () => {
     await stopAll();
     for (const member of [second, third]) {

@@ -11,9 +11,9 @@ import { escapePath } from "./zooCfgParser.ts";
 
 /**
  * Resolves ambiguous dataDir and dataLogDir values such as `/x # note` or `~/x`. Zabra corrects such values,
- * but ZooKeeper reads them literally. If only the literal directory contains data, that directory is used with
- * a warning. Throws ZabraError if both the literal and corrected directories contain data, or if the value is
- * invalid.
+ * but ZooKeeper reads them literally. If only the literal directory contains data, that directory is used
+ * with a warning. Throws ZabraError if both the literal and corrected directories contain data, or if the
+ * value is invalid.
  */
 export function resolveDataDirs(settings: Settings, { entries, literalValues }: ExplicitConfig): void {
   const findEntry = (key: SettingName): ConfigEntry | undefined =>

@@ -85,7 +85,7 @@ describe("the znode commands", function () {
       .and.not.include("secret");
   });
 
-  it("notes that create does not read redirected input", async () => {
+  it("creates a znode without a value only if its input is not redirected", async () => {
     const create = async (...args: string[]): Promise<string> => {
       const input = openSync(new URL(import.meta.url), "r");
       const child = spawn(process.execPath, [...zabraArgs, ...withServer(["create", ...args])], {
@@ -94,8 +94,8 @@ describe("the znode commands", function () {
       closeSync(input);
       return child.stderr === null ? "no pipe" : text(child.stderr);
     };
-    expect(await create("/a")).to.match(/^zabra create: the value is empty; .*\n$/);
-    expect([await create("/b", ""), await readText("/a")]).to.deep.equal(["", ""]);
+    expect(await create("/a")).to.match(/^zabra create: missing value, .*\n$/);
+    expect([await create("/a", ""), await readText("/a")]).to.deep.equal(["", ""]);
   });
 
   it("rejects ambiguous input, and reports a write whose result cannot be printed", async function () {
@@ -116,8 +116,6 @@ describe("the znode commands", function () {
     expect(await runWith("< /", "set", "/a", "-")).to.include("cannot read standard input");
     expect(await runWith("< /etc/passwd", "set", "--", "/a", "-")).to.include("use --file -");
     expect(await runWith("< /etc/passwd", "set", "/a")).to.include("missing value");
-    expect(await runWith("< /etc/passwd", "create", "/piped")).to.include("missing value");
-    expect(await zk.exists("/piped")).to.equal(null);
     expect(await readText("/a")).to.equal("old");
     expect(await runWith("> /dev/full", "create", "-s", "/a/n", "x")).to.include(
       "/a/n0000000000 has succeeded",
