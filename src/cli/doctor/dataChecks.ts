@@ -70,7 +70,7 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
   if (soleFinding !== null)
     return { name, findings: [soleFinding], state: null, lockOwner, repair: null, dryRun: null };
   const diagnosis = await examineFiles(name, location, lockOwner);
-  if (!(await hasDeletedFiles(location, diagnosis, owner, findOwner)))
+  if (!(await hasDeletedFiles(diagnosis, owner, findOwner)))
     return { ...diagnosis, findings: [...checkAssumedLogDir(location), ...diagnosis.findings] };
   // The findings about an empty directory assume that no server has written to it.
   const otherFindings = diagnosis.dryRun === null ? [] : diagnosis.findings;

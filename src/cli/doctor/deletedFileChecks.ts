@@ -5,13 +5,12 @@ import type { DryRunResult } from "./dryRunStartup.ts";
 import type { Finding } from "./reportFormat.ts";
 
 /**
- * Returns whether readable files lack something that the running server has written or is writing.
+ * Returns whether readable files lack something that the running server has written.
  *
  * @param expected What the server reported before the files were read.
  * @param queryAgain Confirms a difference, because the server may have truncated or purged a log meanwhile.
  */
 export async function hasDeletedFiles(
-  { dirs }: DataLocation,
   { dryRun, findings }: { readonly dryRun: DryRunResult | null; readonly findings: readonly Finding[] },
   expected: ExpectedFiles | null,
   queryAgain: () => Promise<ExpectedFiles | null>,
@@ -20,14 +19,7 @@ export async function hasDeletedFiles(
   if (expected === null || findings.some(({ weight }) => weight === "refused")) return false;
   const reachedZxids = [0n, dryRun?.lastZxid ?? 0n, dryRun?.snapshotZxid ?? 0n];
   const isMissing = (storedZxid = "0"): boolean => reachedZxids.every((zxid) => zxid < BigInt(storedZxid));
-  const { storedZxid, currentLog } = expected;
-  if (isMissing(storedZxid) && isMissing((await queryAgain())?.storedZxid)) return true;
-  // A snapshot does not help if the server continues to write to a deleted log.
-  return (
-    currentLog !== undefined &&
-    !existsSync(`${dirs.logs}/${currentLog}`) &&
-    (await queryAgain())?.currentLog === currentLog
-  );
+  return isMissing(expected.storedZxid) && isMissing((await queryAgain())?.storedZxid);
 }
 
 export function findMissingDirs({ dirs }: DataLocation): string[] {

@@ -37,6 +37,10 @@ const snapshotBytesPerLogByte = 2;
 /** Replaying this much takes about a second, which is not worth delaying clients for. */
 const unpacedLogBytes = 64 * 1024 * 1024;
 
+export const deletedFilesMessage =
+  "a snapshot or transaction log that a restart needs was deleted; writing a new snapshot. Delete old " +
+  "files only with autopurge or zabra purge";
+
 /** A snapshot of up to this size is never canceled, because it is normally finished in milliseconds. */
 const maxShortSnapshotBytes = 1024 * 1024;
 
@@ -92,6 +96,20 @@ export interface PreparedState {
   install(): Promise<void>;
   /** Deletes the staged snapshot file without installing it. */
   remove(): Promise<void>;
+}
+
+/** The committed state of a server that is serving clients. */
+export interface AppliedState {
+  readonly lastProcessedZxid: bigint;
+  createSnapshotSource(): SnapshotSource;
+}
+
+/** Delays the creation of the next log, and with it every further acknowledgment. */
+class LogHold {
+  /** Whether the log writer is waiting, so that no transaction can go to the previous log. */
+  isReached = false;
+  release = (): void => undefined;
+  readonly released = new Promise<void>((resolve) => (this.release = resolve));
 }
 
 /** A server's storage, either on disk or in memory. */
@@ -150,6 +168,8 @@ export interface ServerStorage extends TxnLog {
   readonly lastSnapshotZxid: bigint | null;
   /** Whether the logs hold transactions after that snapshot. */
   readonly needsLogs?: boolean;
+  /** See `DiskStorage.replaceDeletedFiles`. In-memory storage has no files. */
+  replaceDeletedFiles?(getState: () => AppliedState | null): Promise<boolean>;
   /** Rereads the file sizes from disk. */
   refreshSizes(): Promise<void>;
   close(): Promise<void>;
@@ -181,6 +201,8 @@ export class DiskStorage implements ServerStorage {
   #neededLogs: readonly LogFile[] = [];
   /** Cleared when recovery starts, and set again when recovery succeeds or the corrupt files are replaced. */
   #isDataIntact = true;
+  /** Set while deleted files are being replaced. */
+  #logHold: LogHold | null = null;
 
   constructor(options: StorageOptions, deps: StorageDeps, listener: StorageListener) {
     this.#options = options;
@@ -205,7 +227,12 @@ export class DiskStorage implements ServerStorage {
       {
         onSynced: (lastZxid, transactionCount, bytes) => listener.onSynced(lastZxid, transactionCount, bytes),
         onFatal: (error) => listener.onFatal(error),
-        beforeCreate: () => this.logDirectory.checkNotReplaced(),
+        beforeCreate: () => {
+          const hold = this.#logHold;
+          if (hold === null) return this.logDirectory.checkNotReplaced();
+          hold.isReached = true;
+          return hold.released.then(() => this.logDirectory.checkNotReplaced());
+        },
         onCreated: (name) => {
           this.#neededLogs = [...this.#getNeededLogs(), { name, zxid: parseLogName(name) ?? 0n }];
           this.logDirectory.onLogCreated(name);
@@ -247,6 +274,7 @@ export class DiskStorage implements ServerStorage {
   /** Like `drain`, but does not wait for the snapshot, whose current write or sync can take long. */
   async drainLog(): Promise<void> {
     void this.#waitForSnapshots();
+    this.#releaseLog();
     await this.#logWriter.close();
     const { lastZxid } = this.#logWriter;
     this.#logWriter = this.#createLogWriter();
@@ -278,16 +306,65 @@ export class DiskStorage implements ServerStorage {
    * last snapshot or a later log. False if the log continues after that zxid.
    */
   async hasDeletedFiles(appliedZxid: bigint): Promise<boolean> {
-    // A snapshot can complete during the listing.
+    return appliedZxid >= this.#logWriter.lastZxid && this.#isAnyFileMissing();
+  }
+
+  async #isAnyFileMissing(): Promise<boolean> {
+    // A snapshot can complete, and a log can be created, during the listing.
     const snapshotZxid = this.#snapshotZxid;
-    if (appliedZxid < this.#logWriter.lastZxid || snapshotZxid === null) return false;
+    const neededLogs = this.needsLogs ? this.#getNeededLogs() : [];
+    if (snapshotZxid === null) return false;
     const { fileSystem } = this.#deps;
     const { dirs } = this.#options;
-    const snapshotEntries = await listExistingDir(fileSystem, dirs.snapshots);
+    const snapshotEntries = (await fileSystem.list(dirs.snapshots, false)) ?? [];
     if (!snapshotEntries.some(({ name }) => parseSnapshotName(name)?.zxid === snapshotZxid)) return true;
-    if (!this.needsLogs) return false;
-    const logNames = new Set((await listExistingDir(fileSystem, dirs.logs)).map(({ name }) => name));
-    return this.#getNeededLogs().some(({ name }) => !logNames.has(name));
+    if (neededLogs.length === 0) return false;
+    const logEntries =
+      dirs.logs === dirs.snapshots ? snapshotEntries : ((await fileSystem.list(dirs.logs, false)) ?? []);
+    const logNames = new Set(logEntries.map(({ name }) => name));
+    return neededLogs.some(({ name }) => !logNames.has(name));
+  }
+
+  /**
+   * Writes a snapshot if another process has deleted a file that a restart needs. Until that snapshot is on
+   * disk, no transaction is logged after the deleted files. Resolves to false if the caller must call again
+   * soon, because the tree does not have the logged transactions yet. After a rejection, the log keeps
+   * waiting for the next call. Calls must not overlap.
+   *
+   * DIFFERS: ZooKeeper keeps acknowledging writes, and restarts without them.
+   *
+   * @param getState Returns null while the server is not serving. Its next synchronization then checks the
+   *   files.
+   */
+  async replaceDeletedFiles(getState: () => AppliedState | null): Promise<boolean> {
+    const logWriter = this.#logWriter;
+    if (this.#logHold === null) {
+      // A failed listing proves nothing.
+      const isMissing = getState() !== null && (await this.#isAnyFileMissing().catch(() => false));
+      if (!isMissing || getState() === null || this.#logWriter !== logWriter) return true;
+      this.#listener.warn(deletedFilesMessage);
+      this.#logHold = new LogHold();
+      logWriter.rollAfterPending();
+    }
+    const hold = this.#logHold;
+    while (this.#pendingSnapshot !== null) await this.#waitForSnapshots();
+    const state = getState();
+    if (state === null) this.#releaseLog();
+    if (state === null || this.#logHold !== hold) return true;
+    const { lastZxid } = logWriter;
+    if (!(hold.isReached || logWriter.pendingCount === 0) || state.lastProcessedZxid < lastZxid) return false;
+    await this.#writeSnapshot(state.createSnapshotSource(), "required");
+    if (this.#logHold !== hold) return true;
+    this.#neededLogs = [];
+    // If this fails, the log writer examines the directory before it creates a log there.
+    if (this.logDirectory.isComplete) await this.logDirectory.markComplete(true).catch(() => undefined);
+    this.#releaseLog();
+    return true;
+  }
+
+  #releaseLog(): void {
+    this.#logHold?.release();
+    this.#logHold = null;
   }
 
   /** Omits the logs that end within the last snapshot. */
@@ -560,6 +637,7 @@ export class DiskStorage implements ServerStorage {
   async close(): Promise<void> {
     this.beginShutdown();
     await this.#waitForSnapshots();
+    this.#releaseLog();
     try {
       await this.#logWriter.close();
     } finally {

@@ -25,8 +25,6 @@ import { ZabraError } from "../../util/zabraError.ts";
 export interface ExpectedFiles {
   /** A zxid in hex that the files must reach. */
   readonly storedZxid?: string | undefined;
-  /** The file name of the log that the server is writing. */
-  readonly currentLog?: string | undefined;
   /** The real path and the `findFileId` of dataLogDir when the server started. */
   readonly logDir?: { readonly path: string; readonly id: string | null } | undefined;
 }
@@ -46,13 +44,9 @@ function getProcessIdentity(): LockOwner {
 /** Parses a lock owner's response. Returns null if the owner has not identified itself. */
 function parseOwner(response: string | null): LockOwner | null {
   if (response === null || !response.startsWith("{")) return null;
-  const { pid, host, storedZxid, currentLog, logDir }: Partial<LockOwner> = JSON.parse(
-    response,
-  ) as Partial<LockOwner>;
+  const { pid, host, storedZxid, logDir }: Partial<LockOwner> = JSON.parse(response) as Partial<LockOwner>;
   if (typeof pid !== "number" || typeof host !== "string") return null;
-  return /^0x[\da-f]+$/.test(String(storedZxid))
-    ? { pid, host, storedZxid, currentLog, logDir }
-    : { pid, host };
+  return /^0x[\da-f]+$/.test(String(storedZxid)) ? { pid, host, storedZxid, logDir } : { pid, host };
 }
 
 /** Formats the owner for an error message. Returns an empty string if the owner is unknown. */

@@ -48,7 +48,7 @@ export function createTimedFileSystem(
       const file = await fileSystem.open(path, mode);
       if (parseLogName(basename(path)) === null) return file;
       const logFile = new TimedLogFile(file, onSync, openLogs, delayEstimator, diskSpeed);
-      openLogs.add(logFile, mode === "r" ? undefined : basename(path));
+      openLogs.add(logFile);
       return logFile;
     },
   };
@@ -215,28 +215,22 @@ export interface OpenLog {
   readonly syncStartedMs: number;
 }
 
-/** Tracks the open log files to detect a hung sync or a deleted log. */
+/** Tracks the open log files to detect a hung sync. */
 export class OpenLogs {
-  readonly #nameByOpenLog = new Map<OpenLog, string | undefined>();
+  readonly #logFiles = new Set<OpenLog>();
 
-  /** @param name The file name, if the log is open for writing. */
-  add(logFile: OpenLog, name?: string): void {
-    this.#nameByOpenLog.set(logFile, name);
+  add(logFile: OpenLog): void {
+    this.#logFiles.add(logFile);
   }
 
   remove(logFile: OpenLog): void {
-    this.#nameByOpenLog.delete(logFile);
-  }
-
-  /** The file name of the log that is being written, if any. */
-  get currentLogName(): string | undefined {
-    return [...this.#nameByOpenLog.values()].findLast((name) => name !== undefined);
+    this.#logFiles.delete(logFile);
   }
 
   /** How long the oldest pending sync has been running, in ms; 0 if there is none. */
   get pendingSyncMs(): number {
     let startedMs = Infinity;
-    for (const logFile of this.#nameByOpenLog.keys())
+    for (const logFile of this.#logFiles)
       if (logFile.isSyncing) startedMs = Math.min(startedMs, logFile.syncStartedMs);
     return startedMs === Infinity ? 0 : monotonicMs() - startedMs;
   }

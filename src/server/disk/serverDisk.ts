@@ -33,6 +33,7 @@ import { minStallMs } from "../runtime/pauseMonitor.ts";
 import type { ServerClock } from "../runtime/time/clock.ts";
 import { StartupTimer } from "../runtime/time/startupMetrics.ts";
 import type { Autopurge } from "./autopurge.ts";
+import { DeletedFileMonitor } from "./deletedFileMonitor.ts";
 import type { LockHandle } from "./diskBackend.ts";
 import type { OpenLogs } from "./fsyncTiming.ts";
 import { monitorLoad } from "../runtime/limits/loadMonitor.ts";
@@ -63,6 +64,7 @@ export class ServerDisk implements StorageListener {
   readonly #stateMachines: StateMachines;
   /** Purges old files. Null for an in-memory server. */
   readonly #autopurge: Autopurge | null;
+  readonly deletedFileMonitor: DeletedFileMonitor;
   readonly #snapshotScheduler: SnapshotScheduler;
   readonly #diskBackend: DiskBackend | null;
   readonly #openLogs: OpenLogs | undefined;
@@ -112,16 +114,19 @@ export class ServerDisk implements StorageListener {
           );
     this.#autopurge = diskBackend && new diskBackend.Autopurge(config.disk, this.storage, log);
     this.#snapshotScheduler = new SnapshotScheduler(this.#createSchedulerDeps(), log);
+    const getState = (): ZooKeeperServer | null =>
+      lifecycle.hasFailed || stateMachines.core?.role.kind === "readOnly" ? null : stateMachines.core;
+    this.deletedFileMonitor = new DeletedFileMonitor(
+      async () => this.storage.replaceDeletedFiles?.(getState) ?? true,
+      log,
+    );
   }
 
   /** Locks the data directories until `release` is called. Rejects if another server is using them. */
   async lock(): Promise<void> {
     if (this.#diskBackend === null) return;
     this.#lock = await this.#diskBackend.lockDataDirs(this.#config, (message) => this.warn(message));
-    this.#lock.getExpectedFiles = () => ({
-      storedZxid: this.#getStoredZxid(),
-      currentLog: this.#openLogs?.currentLogName,
-    });
+    this.#lock.getExpectedFiles = () => ({ storedZxid: this.#getStoredZxid() });
   }
 
   /** Returns a lower bound for the last zxid in the files, or undefined before the data is loaded. */
@@ -163,13 +168,15 @@ export class ServerDisk implements StorageListener {
     return "restart";
   }
 
-  startPurge(): void {
+  startBackgroundTasks(): void {
     this.#autopurge?.start();
+    if (this.#diskBackend !== null) this.deletedFileMonitor.start();
   }
 
-  /** Stops background disk work: purges, and snapshots that are waiting for free space. */
+  /** Stops background disk work: purges, the search for deleted files, and snapshots that are waiting for free space. */
   stopBackgroundTasks(): void {
     this.#autopurge?.stop();
+    this.deletedFileMonitor.stop();
     this.#snapshotScheduler.stop();
   }
 

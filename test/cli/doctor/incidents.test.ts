@@ -88,9 +88,9 @@ describe("zabra doctor during an incident", function () {
       if (pattern.test(name)) rmSync(`${dataDir}/version-2/${name}`);
   }
 
-  async function expectMissingLogs(target: string): Promise<void> {
-    const problems = await getProblems(target);
-    expect(problems.map(({ kind }) => kind)).to.include("missing-log");
+  async function waitUntilReplaced({ configFile }: RunningServer): Promise<void> {
+    const isHealthy = async (): Promise<boolean> => (await getProblems(configFile)).length === 0;
+    await waitFor("the new snapshot", isHealthy, { timeoutMs: 60_000, intervalMs: 100 });
   }
 
   it("names a frozen voter when it runs on a follower", async function () {
@@ -124,18 +124,15 @@ describe("zabra doctor during an incident", function () {
 
   it("gives advice that saves the data if the whole dataDir of a running server was deleted", async function () {
     skipUnless(this, "linux");
-    const [adminPort] = await findFreePorts(1);
-    const server = await start({ "admin.enableServer": true, "admin.serverPort": adminPort });
+    const server = await start({});
     await createZnode(server, "/a");
     rmSync(server.dataDir, { recursive: true });
     const problems = await getProblems(server.configFile);
     expect(problems.map(({ kind }) => kind)).to.deep.equal(["missing-log"]);
     expect(problems[0].next).to.include(`mkdir -p ${server.dataDir}/version-2;`);
     mkdirSync(`${server.dataDir}/version-2`, { recursive: true });
-    await expectMissingLogs(server.configFile);
-    const backupArgs = ["backup", `${dir}/backups`, "--from", `http://127.0.0.1:${adminPort}`];
-    expect((await runCli(...backupArgs, "--auth", "ip:")).code).to.equal(0);
-    await server.process.stop();
+    await waitUntilReplaced(server);
+    await server.process.stop("SIGKILL");
     await (await start({})).process.stop();
     const { port } = await start({});
     expect((await runCli("shell", "--server", `127.0.0.1:${port}`, "ls", "/")).stdout).to.include("[a, ");
@@ -225,29 +222,29 @@ describe("zabra doctor during an incident", function () {
     expect(await getProblems(server.configFile)).to.not.deep.equal([]);
   });
 
-  it("reports the deleted logs of a running member", async function () {
+  it("finds no problem once a running member has replaced its deleted logs", async function () {
     skipUnless(this, "linux");
     const [follower] = await startEnsemble();
     await createZnode(follower, "/a");
-    expect(await getProblems(follower.configFile)).to.deep.equal([]);
     deleteFiles(follower, /^log\./);
-    await expectMissingLogs(follower.configFile);
-    await expectMissingLogs(follower.dataDir);
+    await waitUntilReplaced(follower);
   });
 
-  it("reports the deleted log of a standalone server until a restart, even after a snapshot", async function () {
+  it("reports the deleted files of a standalone server until it has replaced them", async function () {
     skipUnless(this, "linux");
-    const [adminPort] = await findFreePorts(1);
-    const server = await start({ "admin.enableServer": true, "admin.serverPort": adminPort });
+    const server = await start({});
     await createZnode(server, "/a");
-    deleteFiles(server, /^(log|snapshot)\./);
-    await expectMissingLogs(server.configFile);
-    const backupArgs = ["backup", `${dir}/backups`, "--from", `http://127.0.0.1:${adminPort}`];
-    expect((await runCli(...backupArgs, "--auth", "ip:")).code).to.equal(0);
-    await expectMissingLogs(server.configFile);
-    await server.process.stop();
-    const { configFile, port } = await start({});
-    expect(await getProblems(configFile)).to.deep.equal([]);
+    // The server cannot create its snapshot while a directory has the name of the temporary file.
+    const obstacle = `${server.dataDir}/version-2/snapshot.3.tmp`;
+    mkdirSync(obstacle);
+    deleteFiles(server, /^(log\.|snapshot\.0)/);
+    const hasFailed = (): boolean => server.process.lines.join().includes("cannot replace the deleted files");
+    await waitFor("the error", hasFailed, { timeoutMs: 60_000, intervalMs: 50 });
+    expect(await getProblems(server.configFile)).to.not.deep.equal([]);
+    rmSync(obstacle, { recursive: true });
+    await waitUntilReplaced(server);
+    await server.process.stop("SIGKILL");
+    const { port } = await start({});
     expect((await runCli("shell", "--server", `127.0.0.1:${port}`, "ls", "/")).stdout).to.include("[a, ");
   });
 

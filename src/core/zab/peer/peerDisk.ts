@@ -2,7 +2,7 @@ import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import { checkRepairable, recordRepair } from "../../storage/automaticRepair.ts";
 import { isCorruptionError } from "../../storage/errors.ts";
-import type { DiskStorage, PreparedState } from "../../storage/diskStorage.ts";
+import { deletedFilesMessage, type DiskStorage, type PreparedState } from "../../storage/diskStorage.ts";
 import {
   readCommittedZxid,
   writeCommittedZxid,
@@ -131,10 +131,7 @@ export class PeerDisk {
   async #saveTreeIfFilesDeleted(): Promise<void> {
     // A failed listing proves nothing, and must not cost the election.
     if (!(await this.#storage.hasDeletedFiles(this.#data.lastZxid).catch(() => false))) return;
-    this.#listener.warn(
-      "a snapshot or transaction log that a restart needs was deleted; writing a new snapshot. Delete old " +
-        "files only with autopurge or zabra purge",
-    );
+    this.#listener.warn(deletedFilesMessage);
     await this.#storage.drain();
     const { tree, timeouts, lastZxid } = this.#data;
     await this.#storage.takeSnapshot(tree.createSnapshot(lastZxid, timeouts), "required");

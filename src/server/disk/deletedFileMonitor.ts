@@ -1,0 +1,66 @@
+import { clearTimeout, delay, monotonicMs, setTimeout } from "../../node/realTime.ts";
+import { getErrorMessage } from "../../util/errorInspection.ts";
+import type { Log } from "../log/logger.ts";
+
+const minIntervalMs = 1000;
+const maxIntervalMs = 10_000;
+/** A directory with many files is listed less often, so that the listing takes at most 1% of the time. */
+const intervalsPerListing = 100;
+const retryDelayMs = 10;
+/** How long a shutdown waits for the logged transactions to commit. */
+const maxFinalWaitMs = 2000;
+
+/** Calls `DiskStorage.replaceDeletedFiles` while the server runs, and once more when it stops. */
+export class DeletedFileMonitor {
+  readonly #replace: () => Promise<boolean>;
+  readonly #log: Log;
+  #timer: NodeJS.Timeout | undefined;
+  #pendingCheck: Promise<boolean> = Promise.resolve(true);
+  #isStopped = false;
+  #hasLoggedFailure = false;
+
+  constructor(replace: () => Promise<boolean>, log: Log) {
+    this.#replace = replace;
+    this.#log = log;
+  }
+
+  start(delayMs = minIntervalMs): void {
+    if (this.#isStopped) return;
+    this.#timer = setTimeout(() => void this.#checkAndRestart(), delayMs).unref();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
+  }
+
+  /** Makes the last check. Call this after `stop`, while the server can still commit. */
+  async checkAtShutdown(): Promise<void> {
+    await this.#pendingCheck;
+    const deadlineMs = monotonicMs() + maxFinalWaitMs;
+    while (!(await this.#check()) && monotonicMs() < deadlineMs) await delay(retryDelayMs);
+  }
+
+  async #checkAndRestart(): Promise<void> {
+    const startMs = monotonicMs();
+    const isDone = await (this.#pendingCheck = this.#check());
+    const intervalMs = Math.min(maxIntervalMs, (monotonicMs() - startMs) * intervalsPerListing);
+    this.start(isDone ? Math.max(minIntervalMs, intervalMs) : retryDelayMs);
+  }
+
+  async #check(): Promise<boolean> {
+    try {
+      const isDone = await this.#replace();
+      this.#hasLoggedFailure &&= !isDone;
+      return isDone;
+    } catch (error) {
+      if (!this.#hasLoggedFailure)
+        this.#log.error(
+          `cannot replace the deleted files: ${getErrorMessage(error)}. Only this process has the data, so do ` +
+            "not stop it. Writes wait until the directory exists and has free space",
+        );
+      this.#hasLoggedFailure = true;
+      return true;
+    }
+  }
+}

@@ -1,0 +1,117 @@
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { connect } from "../../src/client/node/nodeClient.ts";
+import { startServer, type StartedServer } from "../../src/index.ts";
+import { waitFor } from "../harness/poll.ts";
+import { TestEnsemble } from "./testEnsemble.ts";
+
+function deleteFiles(dataDir: string, prefix: string): void {
+  const dir = join(dataDir, "version-2");
+  for (const name of readdirSync(dir)) if (name.startsWith(prefix)) rmSync(join(dir, name));
+}
+
+/** Creates znodes from several sessions until `isDone`, and returns the names that were acknowledged. */
+async function writeUntil(connectString: string, isDone: () => boolean): Promise<string[]> {
+  const names: string[] = [];
+  const write = async (): Promise<void> => {
+    const zk = await connect(connectString);
+    do names.push((await zk.create("/n", "", { mode: "persistent-sequential" })).slice(1));
+    while (!isDone());
+    await zk.close();
+  };
+  await Promise.all([write(), write(), write()]);
+  return names;
+}
+
+/** Starts a standalone server on a copy of the files, as a crash at this moment would leave them. */
+async function readCopy(dataDir: string): Promise<string[]> {
+  const copyDir = mkdtempSync(join(tmpdir(), "zabra-deleted-"));
+  cpSync(join(dataDir, "version-2"), join(copyDir, "version-2"), { recursive: true });
+  const server = await startServer({ dataDir: copyDir });
+  const zk = await connect(server.connectString);
+  const children = await zk.children("/");
+  await zk.close();
+  await server.stop();
+  rmSync(copyDir, { recursive: true });
+  return children;
+}
+
+const hasFile = (dataDir: string, pattern: RegExp): boolean =>
+  readdirSync(join(dataDir, "version-2")).some((name) => pattern.test(name));
+
+describe("a running standalone server whose files are deleted", function () {
+  this.timeout(60_000);
+  let dataDir: string;
+  let server: StartedServer;
+  let errors: string[];
+
+  beforeEach(async () => {
+    dataDir = mkdtempSync(join(tmpdir(), "zabra-deleted-"));
+    errors = [];
+    const ignore = (): void => undefined;
+    const error = (...args: unknown[]): void => void errors.push(String(args.at(-1)));
+    const log = { debug: ignore, info: ignore, warn: ignore, error };
+    server = await startServer({ dataDir, config: { preAllocSize: 64 }, log });
+  });
+  afterEach(async () => {
+    await server.stop();
+    rmSync(dataDir, { recursive: true });
+  });
+
+  for (const prefix of ["log.", "snapshot."])
+    it(`replaces ${prefix}* while clients write`, async () => {
+      const names = await writeUntil(server.connectString, () => true);
+      deleteFiles(dataDir, prefix);
+      names.push(
+        ...(await writeUntil(server.connectString, () => hasFile(dataDir, /^snapshot\.[1-9a-f][0-9a-f]*$/))),
+      );
+      expect(await readCopy(dataDir)).to.include.members(names);
+    });
+
+  it("replaces its log when it is stopped at once", async () => {
+    const names = await writeUntil(server.connectString, () => true);
+    deleteFiles(dataDir, "log.");
+    await server.stop();
+    expect(await readCopy(dataDir)).to.include.members(names);
+  });
+
+  it("keeps its data in memory until the directory exists again", async () => {
+    const names = await writeUntil(server.connectString, () => true);
+    rmSync(join(dataDir, "version-2"), { recursive: true });
+    await waitFor(
+      "the error",
+      () => errors.some((text) => text.includes("cannot replace the deleted files")),
+      { timeoutMs: 30_000, intervalMs: 20 },
+    );
+    const laterNames = writeUntil(server.connectString, () => true);
+    mkdirSync(join(dataDir, "version-2"));
+    names.push(...(await laterNames));
+    expect(await readCopy(dataDir)).to.include.members(names);
+  });
+});
+
+describe("a running ensemble whose logs are all deleted", function () {
+  this.timeout(60_000);
+
+  it("replaces them on every member while clients write", async () => {
+    const ensemble = await TestEnsemble.create(3, [], { preAllocSize: 64 });
+    try {
+      await ensemble.start();
+      const { members } = ensemble;
+      const address = members[0].server?.connectString ?? "";
+      const names = await writeUntil(address, () => true);
+      for (const { dir } of members) deleteFiles(dir, "log.");
+      names.push(...(await writeUntil(address, () => members.every(({ dir }) => hasFile(dir, /^log\./)))));
+      await Promise.all(members.map((member) => member.stop()));
+      const copies: string[][] = [];
+      for (const { dir } of members) copies.push(await readCopy(dir));
+      // One follower may lag.
+      const completeCopies = copies.filter((children) => names.every((name) => children.includes(name)));
+      expect(completeCopies.length).to.be.at.least(2);
+    } finally {
+      await ensemble.close();
+    }
+  });
+});
