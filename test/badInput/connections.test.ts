@@ -187,7 +187,7 @@ describe("a server with misbehaving clients", () => {
       encodeInt(-1),
     ]);
     const reply = await client.request(2, Op.multiRead, multiReadBody);
-    expect({ err: reply.err, length: reply.body.length }).to.deep.equal({ err: -5, length: 0 });
+    expect({ err: reply.err, length: reply.body.length }).to.deep.equal({ err: -8, length: 0 });
     await expectServed(client);
     client.close();
     await waitForOtherConnectionsToClose();

@@ -42,7 +42,7 @@ describe("zabra backup messages", function () {
     const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
     const urls = `http://bob:hunter2@${address},http://eve:hunter2@${address}`;
     for (const args of [
-      ["backup", backupsDir, "--from", urls, "--server", address],
+      ["backup", backupsDir, "--from", urls],
       ["export", urls],
       ["restore", urls, "--logs", dataDir],
     ])

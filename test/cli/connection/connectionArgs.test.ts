@@ -3,14 +3,16 @@ import { commands } from "../../../src/cli/arguments/commandTable.ts";
 import { parseArguments } from "../../../src/cli/arguments/parser.ts";
 import { toConnectionArgs } from "../../../src/cli/connection/options.ts";
 
-const parse = (args: string[]) => parseArguments(commands.backup, args);
+const parse = (args: string[]) => parseArguments(commands.restore, args);
 
 describe("connection option parsing", () => {
   it("accepts the forms -option value, --option value and --option=value", () => {
     const { tokens, values, positionals } = parse(
-      "-server a:1 --timeout=500 --keep 3 -r --tls --auth digest:b:c -Dp=q=r -Dempty -- --server".split(" "),
+      "-server a:1 --timeout=500 --sequence-max 3 -r --tls --auth digest:b:c -Dp=q=r -Dempty -- --server".split(
+        " ",
+      ),
     );
-    expect([positionals, values.keep]).to.deep.equal([["--server"], 3]);
+    expect([positionals, values.sequenceMax]).to.deep.equal([["--server"], 3]);
     expect(toConnectionArgs(tokens)).to.deep.equal({
       server: "a:1",
       timeoutMs: 500,

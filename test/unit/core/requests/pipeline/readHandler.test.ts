@@ -231,6 +231,20 @@ describe("read request handling", () => {
     expect(errorCodes).to.deep.equal([ErrorCode.OK, ErrorCode.BADARGUMENTS]);
   });
 
+  it("limits the reply to a multiRead even without the configured limits", () => {
+    const options = { multiReadMaxOps: 0, multiReadMaxResponseBytes: 0, maxOutboundBytes: 10_000 };
+    const client = new CoreHarness(options).createSession();
+    const op = { type: OpCode.getData, record: { path: "/", watch: false } } as const;
+    const errorCodes = [100, 200].map(
+      (length) =>
+        client.call(
+          OpCode.multiRead,
+          Array.from({ length }, () => op),
+        ).err,
+    );
+    expect(errorCodes).to.deep.equal([ErrorCode.OK, ErrorCode.BADARGUMENTS]);
+  });
+
   it("continues a multiRead after a failed read but stops at an invalid operation", () => {
     const { client } = createFixture();
     const createGetDataOp = (path: string | null) =>
