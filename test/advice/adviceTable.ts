@@ -135,6 +135,9 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   "core/storage/dbAutocreate.ts": {
     "create the file <>": "creates a database only once with the initialize file",
   },
+  "core/storage/diskStorage.ts": {
+    "Delete old files only with": "keeps all writes if a full volume is purged with the printed command",
+  },
   "core/storage/errors.ts": {
     "Restore <> only if you": "with an exact copy",
     "mount that volume at dataLogDir": "rejects the data volume in place of the log volume",
@@ -170,9 +173,6 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   "core/zab/peer/lookingState.ts": {
     "file named initialize": "keeps the remaining data if one of two empty members gets the initialize file",
     "mount the dataLogDir volume and": "keeps all writes if the log volumes of a majority are mounted late",
-  },
-  "core/zab/peer/peerDisk.ts": {
-    "Delete old files only with": "keeps all writes if a full volume is purged with the printed command",
   },
   "server/config/dataDirChecks.ts": {
     "mount the directory's volume": "keeps all writes if the log volumes of a majority are mounted late",

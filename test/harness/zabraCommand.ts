@@ -23,4 +23,4 @@ function isBuildUpToDate(): boolean {
  */
 export const zabraArgs: readonly string[] = isBuildUpToDate()
   ? [join(repoRoot, "dist", "bin", "zabra.js")]
-  : ["--import", "tsx", join(repoRoot, "src/main.ts")];
+  : ["--import", import.meta.resolve("tsx"), join(repoRoot, "src/main.ts")];

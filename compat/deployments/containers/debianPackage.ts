@@ -59,7 +59,7 @@ const packageVariants = {
     process.argv[3] ??
     (await repack(
       "earlier",
-      `for name in preinst postinst prerm postrm triggers; do
+      `for name in preinst postinst prerm postrm; do
         git -C "$ROOT" show ${baseline.commit}:deploy/debian/$name >DEBIAN/$name
       done`,
     )),

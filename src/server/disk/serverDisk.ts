@@ -173,7 +173,7 @@ export class ServerDisk implements StorageListener {
     if (this.#diskBackend !== null) this.deletedFileMonitor.start();
   }
 
-  /** Stops background disk work: purges, the search for deleted files, and snapshots that are waiting for free space. */
+  /** Stops purges, the search for deleted files, and snapshots that are waiting for free space. */
   stopBackgroundTasks(): void {
     this.#autopurge?.stop();
     this.deletedFileMonitor.stop();

@@ -12,7 +12,7 @@ describe("connection option parsing", () => {
         " ",
       ),
     );
-    expect([positionals, values.sequenceMax]).to.deep.equal([["--server"], 3]);
+    expect([positionals, values.sequenceMax]).to.deep.equal([["--server"], "3"]);
     expect(toConnectionArgs(tokens)).to.deep.equal({
       server: "a:1",
       timeoutMs: 500,

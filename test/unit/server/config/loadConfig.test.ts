@@ -111,7 +111,11 @@ describe("loadConfig", () => {
       ["autopurge.purgeInterval=900S", (config) => config.disk.autopurgePurgeIntervalHours, 0.25],
       ["autopurge.purgeInterval=1800000ms", (config) => config.disk.autopurgePurgeIntervalHours, 0.5],
       ["autopurge.purgeInterval=30d", (config) => config.disk.autopurgePurgeIntervalHours, 720],
-      ["", (config) => [config.limits.multiReadMaxOps, config.limits.multiReadMaxResponseBytes], [0, 0]],
+      [
+        "",
+        (config) => [config.limits.multiReadMaxOps, config.limits.multiReadMaxResponseBytes],
+        [1000, 64 * 1024 * 1024],
+      ],
       ["multiRead.maxOps=5", (config) => config.limits.multiReadMaxOps, 5],
       ["multiRead.maxResponseBytes=4096", (config) => config.limits.multiReadMaxResponseBytes, 4096],
       ["", (config) => config.network.clientAddress, { host: null, port: 2181 }],

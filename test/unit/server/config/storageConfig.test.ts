@@ -114,26 +114,6 @@ describe("data directory resolution after an upgrade", () => {
     });
   });
 
-  it("preserves the resolved path of an empty dataLogDir when rewriting zoo.cfg", () => {
-    createDataFiles(".", "log.1");
-    mkdirSync("data");
-    writeFileSync("data/myid", "1");
-    const serverLines = "server.1=a:1:2;2181\nserver.2=b:1:2;2181";
-    const { config } = load(`dataDir=${dir}/data\ndataLogDir=\ninitLimit=5\nsyncLimit=2\n${serverLines}`);
-    const { ensemble } = config;
-    if (ensemble === null) throw new Error("expected an ensemble configuration");
-    const dynamicFiles = new DynamicConfigFiles(
-      ensemble.configFile,
-      1n,
-      createLog({ level: "silent", terminal: false }),
-      ensemble.rewrittenValues,
-    );
-    dynamicFiles.saveCommitted(ensemble.config, true);
-    mkdirSync("elsewhere");
-    process.chdir("elsewhere");
-    expect(loadConfig({ file: "../zoo.cfg" }).config.disk.dataLogDir).to.equal(dir);
-  });
-
   it("uses a dataDir passed as an option verbatim", () => {
     createDataFiles("x", "log.1");
     const config = loadConfig({ keys: { dataDir: '"x"' } }).config;

@@ -31,6 +31,7 @@ describe("getHealthWarnings", () => {
     const warnings = getHealthWarnings({
       monotonicMs: 100_000,
       wallMs: 2 * dayMs,
+      highSequence: null,
       lastRejection: { timeMs: 95_000, limit: "maxCnxns" },
       slowSyncs: [97_000, 98_000, 99_000].map((timeMs) => ({ timeMs, elapsedMs: 1300 })),
       connectivity: {
