@@ -210,7 +210,16 @@ export const variableGroups: readonly VariableGroup[] = [
           "`ZOOCFGDIR` or `/conf/zoo.cfg` exists.",
       ],
       ["ZOO_DATA_DIR", "`/data`", "Sets `dataDir`."],
-      ["ZOO_DATA_LOG_DIR", "`/datalog`", "Sets `dataLogDir`."],
+      [
+        "ZOO_DATA_LOG_DIR",
+        "`/datalog`",
+        "Sets `dataLogDir`. New data keeps its logs in `/data` if only that is mounted.",
+      ],
+      [
+        "ZABRA_ACCEPT_MISSING_LOGS",
+        "`false`",
+        "Zabra only. Starts a standalone server, or one with Confluent's data, although its logs are missing. Loses the writes since the last snapshot.",
+      ],
       ["ZOO_MY_ID", "`1`", "The server ID, written to `myid`."],
       [
         "ZOO_SERVERS",
@@ -254,11 +263,6 @@ export const variableGroups: readonly VariableGroup[] = [
     rows: [
       ["ZOOKEEPER_SERVER_ID", "`1`", "The server ID. Required in an ensemble."],
       ["ZOOKEEPER_SERVERS", "none", "The members in ID order, such as `zoo1:2888:3888;zoo2:2888:3888`."],
-      [
-        "ZABRA_ACCEPT_MISSING_LOGS",
-        "`false`",
-        "Zabra only. Starts from the snapshots in `/var/lib/zookeeper/data` although their logs are missing. Loses all later writes.",
-      ],
       [
         "ZOOKEEPER_GROUPS ZOOKEEPER_WEIGHTS",
         "none",

@@ -92,6 +92,9 @@ export const exitCodeByErrorCode = {
   IN_USE: 3,
   MISSING_FOLDER: 3,
   MIXED_FOLDERS: 3,
+  /** A standalone server has lost its log directory, or has an ensemble member's data. */
+  MISSING_LOGS: 3,
+  MEMBER_DATA: 3,
   DISK_FAULT: 3,
   NO_DATABASE: 1,
   /** Data integrity errors. GAP means that transactions are missing from the middle of the log. */

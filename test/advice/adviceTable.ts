@@ -21,8 +21,8 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   },
   "cli/backup/takeBackup.ts": {
     "mount the log volume": "serves all writes once the log volume is mounted",
-    "mount the member's dataLogDir volume": "is mounted again after a start from the last shutdown",
-    "mount the member's current dataLogDir": "once the current log volume replaces a stale one",
+    "mount the server's dataLogDir volume": "is mounted again after a start from the last shutdown",
+    "mount the server's current dataLogDir": "once the current log volume replaces a stale one",
   },
   "cli/config/preflightChecks.ts": {
     "create the file <>": "creates a database only once with the initialize file",
@@ -36,7 +36,6 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   },
   "cli/container/confluentChecks.ts": {
     "mount them at /var/lib/zookeeper/data and": "serves all writes after Confluent's log volume is mounted",
-    "Mount a named volume there": "serves all writes after Confluent's log volume is mounted",
     "ZABRA_ACCEPT_MISSING_LOGS=true":
       "serves the last snapshot after one start that accepts the missing logs",
     "--renew-anon-volumes": "volumes are reattached and the anonymous ones renewed",
@@ -160,6 +159,10 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
     "move the file to another": "serves a backup that is renamed as the server says",
   },
   "core/storage/startupRecovery.ts": {
+    "mount the log volume": "waits for its logs after a crash if dataLogDir",
+    "unmount the volume instead": "once the volume that hides them is unmounted",
+    "create the file <>": "after one start that accepts the loss of its logs",
+    "delete <>": "serves a member's data alone after the printed file is deleted",
     "unmount the volume": "keeps all writes if a volume that hides the logs is unmounted",
     "delete <>/<>": "trusts moved logs after the expected directory ID is deleted",
     "mount the log volume if": "serves all writes once the log volume is mounted",

@@ -5,7 +5,16 @@ import { expect } from "chai";
 import { planStart } from "../../src/cli/container/startPlan.ts";
 import { loadConfig } from "../../src/server/config/loadConfig.ts";
 import { skipUnless } from "../harness/platform.ts";
-import { expectRecovered, moveFiles, readAdvice, write, type Dirs } from "./helpers.ts";
+import {
+  expectRecovered,
+  forgetFinalSnapshot,
+  forgetMarkerFiles,
+  getStartError,
+  moveFiles,
+  readAdvice,
+  write,
+  type Dirs,
+} from "./helpers.ts";
 
 type Env = Readonly<Record<string, string>>;
 
@@ -83,7 +92,9 @@ describe("advice from the container's entry point", function () {
       symlinkSync(official.dataDir, confluentDirs.dataDir);
       mountPoints.push(confluentDirs.dataDir);
       await write(official, ["/other"]);
+      forgetMarkerFiles(official);
       await write(confluentDirs, paths);
+      forgetMarkerFiles(confluentDirs);
       expect(await getError(confluent)).to.include(
         "rename version-2 in the log directory of the image that did not run last",
       );
@@ -121,10 +132,11 @@ describe("advice from the container's entry point", function () {
     it(`serves all writes after Confluent's log volume is mounted ${hasRun ? "again" : "in a swap"}`, async () => {
       mount(...Object.values(confluentDirs));
       await write(hasRun ? enter(confluent) : confluentDirs, paths);
+      forgetFinalSnapshot(confluentDirs);
       moveFiles(confluentDirs.dataLogDir, join(root, "dangling"));
-      expect(hasRun ? enter(confluent).warnings : await getError(confluent)).to.include(
-        "docker volume ls --filter dangling=true",
-      );
+      if (hasRun) expect(await getStartError(enter(confluent))).to.include("mount the log volume");
+      else expect(await getError(confluent)).to.include("docker volume ls --filter dangling=true");
+      rmSync(join(confluentDirs.dataLogDir, "version-2"), { recursive: true, force: true });
       moveFiles(join(root, "dangling"), confluentDirs.dataLogDir);
       await expectServed(confluent);
     });
@@ -134,10 +146,38 @@ describe("advice from the container's entry point", function () {
     await write(confluentDirs, paths);
     await write(confluentDirs, [], { snapCount: 2 });
     await write(confluentDirs, ["/lost"]);
+    forgetFinalSnapshot(confluentDirs);
     rmSync(confluentDirs.dataLogDir, { recursive: true });
     const [name, value] = readAdvice(await getError(confluent), /without those writes, set (\w+)=(\w+)/);
     enter({ ...confluent, [name]: value });
     await expectServed(confluent);
+  });
+
+  it("keeps all writes if a new container that mounts only /data crashes and is re-created", async () => {
+    mount(official.dataDir);
+    await write(enter({}), []);
+    for (const path of paths) {
+      rmSync(join(root, "conf"), { recursive: true });
+      rmSync(official.dataLogDir, { recursive: true, force: true });
+      const dirs = enter({});
+      await write(dirs, [path]);
+      forgetFinalSnapshot(dirs);
+    }
+    await expectServed({});
+  });
+
+  it("keeps the layout of an existing container that mounts only /data, and accepts lost logs on request", async () => {
+    mount(official.dataDir);
+    await write(official, paths);
+    await write(official, [], { snapCount: 2 });
+    await write(official, ["/lost"]);
+    forgetFinalSnapshot(official);
+    rmSync(official.dataLogDir, { recursive: true });
+    const { dataDir, dataLogDir } = enter({});
+    expect({ dataDir, dataLogDir }).to.deep.equal(official);
+    expect(await getStartError(official)).to.include("mount the log volume");
+    enter({ ZABRA_ACCEPT_MISSING_LOGS: "true" });
+    await expectServed({});
   });
 
   // Only the nightly run has the rest.

@@ -425,7 +425,7 @@ describe("advice for an ensemble member", function () {
     mkdirSync(getLogDir(third));
     const backUp = (): Promise<string> =>
       runCommand(`zabra backup ${third.dir}-backups --from ${third.dir} --logs ${third.dir}-logs`);
-    expect(await backUp().catch(String)).to.include("mount the member's dataLogDir volume");
+    expect(await backUp().catch(String)).to.include("mount the server's dataLogDir volume");
     expect(await launchUntil(third, /were removed or replaced/)).to.include("stop the server and mount it");
     await third.stop();
     rmSync(getLogDir(third), { recursive: true });

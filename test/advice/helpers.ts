@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { mkdirSync, readdirSync, renameSync } from "node:fs";
+import { mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect } from "chai";
@@ -89,6 +89,20 @@ export async function serve(
 
 export function write(dirs: Dirs, paths: readonly string[], settings: Settings = {}): Promise<string> {
   return serve(dirs, ({ connectString }) => createZnodes(connectString, paths), settings);
+}
+
+/** Deletes what a graceful shutdown has left, so that the files are those of a crash. */
+export function forgetFinalSnapshot({ dataDir }: Dirs): void {
+  const dir = join(dataDir, "version-2");
+  for (const name of readdirSync(dir))
+    if (/^(finalSnapshot\.|currentEpoch\.tmp)/.test(name)) rmSync(join(dir, name));
+}
+
+/** Deletes the files that only Zabra writes, so that the data is what ZooKeeper would have left. */
+export function forgetMarkerFiles(dirs: Dirs): void {
+  forgetFinalSnapshot(dirs);
+  for (const name of ["expectedDirectoryId", "newestLog"]) rmSync(join(dirs.dataDir, "version-2", name));
+  rmSync(join(dirs.dataLogDir, "version-2", "directoryId"));
 }
 
 /** Returns the error with which a standalone server does not start. */

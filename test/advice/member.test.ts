@@ -252,7 +252,7 @@ describe("advice for the only voter", function () {
         await member.stop(signal);
         renameSync(member.dataLogDir, join(root, "current"));
         renameSync(join(root, "stale"), member.dataLogDir);
-        expect(await backUp()).to.include("mount the member's current dataLogDir volume");
+        expect(await backUp()).to.include("mount the server's current dataLogDir volume");
         rmSync(member.dataLogDir, { recursive: true });
         renameSync(join(root, "current"), member.dataLogDir);
         await expectBackedUp("", [...paths, "/c"]);

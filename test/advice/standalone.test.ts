@@ -27,6 +27,8 @@ import { skipUnless } from "../harness/platform.ts";
 import { writeConfig } from "../harness/spawnedServer.ts";
 import {
   expectRecovered,
+  forgetFinalSnapshot,
+  forgetMarkerFiles,
   formatFindings,
   getStartError,
   moveFiles,
@@ -86,6 +88,7 @@ describe("advice for a standalone server", function () {
     for (const path of paths) await write(dirs, [path]);
     // Leave the state of a server that has not taken a snapshot since its first start.
     for (const path of listSnapshots()) if (!path.endsWith(".0")) rmSync(path);
+    forgetFinalSnapshot(dirs);
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
@@ -201,6 +204,7 @@ describe("advice for a standalone server", function () {
   });
 
   it("serves all writes once the log volume is mounted", async () => {
+    forgetMarkerFiles(dirs);
     renameSync(dirs.dataLogDir, join(root, "volume"));
     expect(await runDoctor(dirs)).to.match(/mount the log volume/);
     mkdirSync(dirs.dataLogDir);
@@ -350,6 +354,52 @@ describe("advice for a standalone server", function () {
     const error = await runCommand(`cd ${dirs.dataLogDir} && zabra ${file}`).catch(String);
     expect(error).to.include("dataLogDir=: must not be empty").and.include("the working directory");
     await expectRecovered(dirs, paths);
+  });
+
+  for (const [accident, getLogDir] of [
+    ["is not mounted", (): string => (renameSync(dirs.dataLogDir, join(root, "volume")), dirs.dataLogDir)],
+    ["is a new disk", (): string => join(root, "new")],
+    ["is not set", (): string => dirs.dataDir],
+  ] as const) {
+    it(`serves all writes after a graceful stop if dataLogDir ${accident}`, async () => {
+      await write(dirs, ["/last"]);
+      const changedDirs = { ...dirs, dataLogDir: getLogDir() };
+      expect(await write(changedDirs, [])).to.include("No transaction is missing");
+      await expectRecovered(changedDirs, [...paths, "/last"]);
+    });
+
+    it(`waits for its logs after a crash if dataLogDir ${accident}`, async () => {
+      const changedDirs = { ...dirs, dataLogDir: getLogDir() };
+      for (let start = 0; start < 2; start++)
+        expect(await getStartError(changedDirs)).to.include("mount the log volume, or correct dataLogDir");
+      expect(await runDoctor(changedDirs)).to.include("mount the log volume, or correct dataLogDir");
+      await expectRecovered(
+        accident === "is not mounted" ? { ...dirs, dataLogDir: join(root, "volume") } : dirs,
+        paths,
+      );
+    });
+  }
+
+  it("serves its last snapshot after one start that accepts the loss of its logs", async () => {
+    rmSync(dirs.dataLogDir, { recursive: true });
+    writeFileSync(
+      readAdvice(await getStartError(dirs), /without those writes, create the file (\S+)/)[0],
+      "",
+    );
+    expect(await write(dirs, ["/new"])).to.include("are missing");
+    forgetFinalSnapshot(dirs);
+    await expectRecovered(dirs, ["/new"]);
+  });
+
+  it("keeps the writes under a mount point once the volume that hides them is unmounted", async () => {
+    await write(dirs, []);
+    renameSync(dirs.dataLogDir, join(root, "volume"));
+    await write(dirs, ["/hidden"]);
+    forgetFinalSnapshot(dirs);
+    expect(await getStartError({ ...dirs, dataLogDir: join(root, "volume") })).to.include(
+      "unmount the volume",
+    );
+    await expectRecovered(dirs, [...paths, "/hidden"]);
   });
 
   it("rejects a new dataLogDir while the logs are in dataDir", async () => {

@@ -235,9 +235,9 @@ async function captureFromDataDir(
       `If the server has no dataLogDir, pass --logs ${quoteShellArg(source)} to continue`,
     );
   const sourceDirs = await findStorageDirs(snapshotDir, logs);
-  // A member's log directory is identified by its ID instead.
-  const isMember = isLogDirectoryExpected((name) => existsSync(join(snapshotDir, name)));
-  if (logs !== undefined && !isMember && !(await hasLogs(sourceDirs.logs))) {
+  // The ID identifies the log directory, if dataDir expects one.
+  const hasId = isLogDirectoryExpected((name) => existsSync(join(snapshotDir, name)));
+  if (logs !== undefined && !hasId && !(await hasLogs(sourceDirs.logs))) {
     const problem = `${sourceDirs.logs} contains no transaction logs`;
     if (resolve(sourceDirs.logs) === resolve(snapshotDir))
       onWarning(`${problem}, so the backup lacks any writes since the last snapshot`);
@@ -254,18 +254,18 @@ async function captureFromDataDir(
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));
   if (zxid !== null && state.zxid < zxid) {
-    const problem = `the logs in ${sourceDirs.logs} end before the member's shutdown at ${formatHex(zxid)}`;
-    const fix = "mount the member's current dataLogDir volume, or back up another member";
+    const problem = `the logs in ${sourceDirs.logs} end before the server's shutdown at ${formatHex(zxid)}`;
+    const fix = "mount the server's current dataLogDir volume, or back up another member if there is one";
     const shutdown = { zxid, hasFinalSnapshot: false, recoveredZxid: state.zxid };
     if (decideLogTrust({ ...facts, shutdown }).hasLostLogs)
       throw new ZabraError(`${problem}, so the backup would be missing writes`, fix, { code: "FAILED" });
-    // The member trusts logs that have its ID, because a restore or a leader may have shortened them.
+    // The server trusts logs that have its ID, because a restore or a leader may have shortened them.
     onWarning(`${problem}, so the backup may be missing writes; if they are a stale copy, ${fix}`);
   }
   if (isRecordedLogMissing(newestLog, await readdir(sourceDirs.logs)))
     throw new ZabraError(
-      `the member's newest log, ${newestLog}, is not in ${sourceDirs.logs}, so the backup could be missing writes`,
-      "mount the member's current dataLogDir volume, or back up another member",
+      `the server's newest log, ${newestLog}, is not in ${sourceDirs.logs}, so the backup could be missing writes`,
+      "mount the server's current dataLogDir volume, or back up another member if there is one",
       { code: "FAILED" },
     );
   return { state, completeZxid: state.zxid };
@@ -515,7 +515,7 @@ async function checkLogDirectory({ snapshots, logs }: StorageDirs): Promise<void
   throw new ZabraError(
     `log directory ${logs} does not match the snapshots in ${snapshots}, so the backup could be ` +
       "missing writes",
-    "mount the member's dataLogDir volume and specify that directory, or back up another member",
+    "mount the server's dataLogDir volume and specify that directory, or back up another member if there is one",
     { code: "FAILED" },
   );
 }

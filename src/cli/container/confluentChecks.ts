@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
+import { expectedDirectoryIdFileName } from "../../core/storage/fileNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import {
   hasLogs,
@@ -43,8 +44,7 @@ export function assertNoTemplate({ root }: ContainerFiles): void {
 /**
  * Throws if Confluent's logs stayed behind in an anonymous volume. Returns the marker files to create. A
  * server that had no clients also leaves a snapshot without logs, so only version-2 in a separate log
- * directory, or else a marker, shows that the swap is complete. If the log volume is dropped after that, the
- * server starts without it, as in Confluent's image.
+ * directory, or else a marker, shows that the swap is complete.
  */
 export function checkConfluentLogs(
   files: ContainerFiles,
@@ -56,13 +56,9 @@ export function checkConfluentLogs(
   const hasLogDir = dataDir !== dataLogDir;
   const marker = join(dataDir, hasLogDir ? logsInLogDirMarker : logsInDataDirMarker);
   if (existsSync(marker)) {
-    if (hasLogDir && hasSnapshots(dataDir) && !wasUsed(dataLogDir))
-      variables.warnings.push(
-        `${dataLogDir} is empty, so the writes since the last snapshot are missing. Mount a named volume there ` +
-          "to keep the logs through `docker compose down`. The old logs may still be in a volume that " +
-          "`docker volume ls --filter dangling=true` lists",
-      );
-    return [];
+    // The server itself detects the loss if it expects a log directory.
+    const isDetected = existsSync(join(dataDir, "version-2", expectedDirectoryIdFileName));
+    if (!hasLogDir || wasUsed(dataLogDir) || isDetected) return [];
   }
   if (hasLogDir && wasUsed(dataLogDir)) return [marker];
   // ZooKeeper 3.4 leaves version-2 in the data directory empty until it takes its first snapshot.

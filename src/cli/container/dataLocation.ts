@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { finalSnapshotPrefix, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isOnTmpfs, isOnUserVolume, isOnVolume, isWithin, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
@@ -10,6 +10,8 @@ export interface DataLocation {
   readonly image: ImageName;
   readonly dataDir: string;
   readonly dataLogDir: string;
+  /** See `storesLogsInDataDir`. */
+  readonly hasOneVolume?: boolean;
 }
 
 /** Where an image stores its data. */
@@ -33,7 +35,7 @@ const imagePaths: readonly ImagePaths[] = [
   { image: "wurstmeister", baseDir: "tmp/zookeeper", dataDir: "tmp/zookeeper" },
 ];
 
-/** The file in Confluent's data directory that shows that Zabra stores the logs there too. */
+/** The file in a data directory that shows that Zabra stores the logs there too. */
 export const logsInDataDirMarker = "logsInDataDir";
 
 export function listDir(dir: string): string[] {
@@ -79,6 +81,17 @@ export function restrictToVolumes(files: ContainerFiles, location: DataLocation)
     : { ...location, dataLogDir: dataDir };
 }
 
+/**
+ * Returns whether the logs belong in the official image's /data, because only that directory was mounted when
+ * the data was created. A new container would lose the logs in an anonymous /datalog.
+ */
+export function storesLogsInDataDir(files: ContainerFiles, { dataDir, dataLogDir }: DataLocation): boolean {
+  if (dataDir !== join(files.root, "data") || dataLogDir !== join(files.root, "datalog")) return false;
+  if (existsSync(join(dataDir, logsInDataDirMarker))) return !hasLogs(dataLogDir);
+  const isNew = !wasUsed(dataDir) && !wasUsed(dataLogDir);
+  return isNew && isOnUserVolume(files, dataDir) && !isOnUserVolume(files, dataLogDir);
+}
+
 /** Returns the image that uses a data directory by default, or null. */
 export function findImageOfDataDir(files: ContainerFiles, dir: string): ImageName | null {
   return (
@@ -94,6 +107,8 @@ export const findLastLogZxid = (dir: string): bigint =>
   listLogZxids(dir).reduce((a, b) => (a > b ? a : b), 0n);
 export const hasSnapshots = (dir: string): boolean =>
   listDataFiles(dir).some((name) => parseSnapshotName(name) !== null);
+export const hasFinalSnapshot = (dir: string): boolean =>
+  listDataFiles(dir).some((name) => name.startsWith(finalSnapshotPrefix));
 export const hasEpoch = (dir: string): boolean => listDataFiles(dir).includes("currentEpoch");
 export const hasData = (dir: string): boolean => hasSnapshots(dir) || hasLogs(dir) || hasEpoch(dir);
 

@@ -29,10 +29,15 @@ import {
   findImageOfDataDir,
   findOtherLocations,
   hasData,
+  hasEpoch,
+  hasFinalSnapshot,
   hasLogs,
+  hasSnapshots,
   hasWurstmeisterMount,
+  logsInDataDirMarker,
   restrictToVolumes,
   selectLocation,
+  storesLogsInDataDir,
   wasUsed,
   type DataLocation,
 } from "./dataLocation.ts";
@@ -140,6 +145,9 @@ export function planStart(env: Environment, mountedFiles: ContainerFiles, isServ
   }
   if (configFile?.image !== "official")
     markers.push(...checkConfluentLogs(containerFiles, location, variables));
+  if (location.hasOneVolume === true) markers.push(join(location.dataDir, logsInDataDirMarker));
+  if (isServerCommand && acceptsMissingLogs(container, translation))
+    markers.push(join(location.dataDir, "initialize"));
   const files = [...markers.map(planEmptyFile), ...idFiles, ...planConfigFiles(container, translation, id)];
   if (isTranslated) assertTlsOnly(containerFiles, variables, translation, location);
   if (isTranslated && list !== null && isEnsembleIgnored(location.image, variables, list))
@@ -208,6 +216,22 @@ function listNotes(
   return [
     "starting with an empty tree; if you expected data, see docs/reference/containers.md#anonymous-volumes",
   ];
+}
+
+/**
+ * Returns whether a standalone server must get the override for missing logs. The override would discard a
+ * final snapshot, which needs no logs.
+ */
+function acceptsMissingLogs(container: Container, translation: Translation): boolean {
+  const { dataDir, dataLogDir } = container.location;
+  if (container.variables.getFlag("ZABRA_ACCEPT_MISSING_LOGS") !== true) return false;
+  const isMissing = hasSnapshots(dataDir) && !hasLogs(dataLogDir) && !hasFinalSnapshot(dataDir);
+  const isStandalone = countMembers(container, translation) <= 1 && !hasEpoch(dataDir);
+  return isMissing && isStandalone;
+}
+
+function countMembers({ configFile }: Container, translation: Translation): number {
+  return getMemberIds([...(configFile?.valueByKey ?? collectValues(translation)).keys()]).length;
 }
 
 function planEmptyFile(path: string): PlannedFile {
@@ -297,7 +321,10 @@ function locateData(
   const last = canShareData && others.length === 0 ? selectDefaultLocation(files, official) : official;
   const candidates = isExplicit ? [official, ...others] : [...others, last];
   const usable = configured === null ? null : restrictToVolumes(files, configured);
-  const location = selectLocation(usable === null ? candidates : [usable, ...candidates], warnings);
+  const selected = selectLocation(usable === null ? candidates : [usable, ...candidates], warnings);
+  const hasOneVolume =
+    selected === official && addressTemplate === undefined && storesLogsInDataDir(files, official);
+  const location = hasOneVolume ? { ...official, dataLogDir: official.dataDir, hasOneVolume } : selected;
   if (configured !== null && usable === null && configured.dataDir !== location.dataDir)
     warnings.push(
       `storing the data in ${location.dataDir}, because ${configured.dataDir} is not on a volume that you mounted`,
@@ -334,8 +361,7 @@ function planServerId(
   const path = join(location.dataDir, "myid");
   const storedId = readOptionalFile(path)?.trim();
   const requested = suppliedId ?? readRequestedId(variables, list);
-  const keys = [...(configFile?.valueByKey ?? collectValues(translation)).keys()];
-  const isEnsemble = getMemberIds(keys).length > 1;
+  const isEnsemble = countMembers(container, translation) > 1;
   const write = (id: string): ReturnType<typeof planServerId> => ({
     id,
     files: [{ path, contents: Buffer.from(`${id}\n`) }],

@@ -12,7 +12,7 @@ import { quoteShellArg } from "../../node/shellQuote.ts";
 import { findDirectoryOwner, findPathOwner, formatOwner } from "../../server/disk/directoryLock.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { checkOversizedZnodes } from "../../server/runtime/limits/oversizedZnodes.ts";
-import { getErrorMessage } from "../../util/errorInspection.ts";
+import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { resyncCondition } from "../../util/recoveryAdvice.ts";
 import { ZabraError, type ZabraErrorCode } from "../../util/zabraError.ts";
 import { assertLogsPresent } from "../scaling/bootstrapEnsemble.ts";
@@ -274,6 +274,8 @@ const findingKindByErrorCode: Readonly<Partial<Record<ZabraErrorCode, FindingKin
   NO_SNAPSHOT: "missing-snapshot",
   MISSING_FOLDER: "folder",
   MIXED_FOLDERS: "folder",
+  MISSING_LOGS: "folder",
+  MEMBER_DATA: "folder",
   GAP: "missing-log",
   EPOCHS: "epochs",
   NO_DATABASE: "folder",
@@ -308,6 +310,9 @@ export async function createFailureFinding(failure: StartupFailure): Promise<Fin
 async function describeDataLoss({ location, error, plan, logs }: StartupFailure): Promise<string> {
   if (plan === null && hasFilesInBothDirs(location, error))
     return "unknown, because the files in the two directories can belong to different histories";
+  if (getErrorCode(error) === "MISSING_LOGS")
+    return "none if the logs still exist; otherwise, the writes since the last snapshot";
+  if (getErrorCode(error) === "MEMBER_DATA") return "none, because the files are intact";
   if (plan === null)
     return error instanceof ZabraError && ["MIXED_FOLDERS", "MISSING_FOLDER"].includes(error.code)
       ? "none, because the files are intact and only need to be moved to where the server expects them"

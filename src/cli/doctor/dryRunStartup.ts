@@ -151,7 +151,12 @@ export async function dryRunStartup(
     onProgress: setProgress,
   };
   const fs = createDryRunFileSystem(steps);
-  const options = { ...location, canSyncFromLeader: location.isMember };
+  const { isMember, isLogDirAssumed = false } = location;
+  const options = {
+    ...location,
+    canSyncFromLeader: isMember,
+    ignoresMarkerFiles: isLogDirAssumed && !isMember,
+  };
   let startupError: Error | null = null;
   let lastZxid = 0n;
   let snapshotZxid: bigint | null = null;

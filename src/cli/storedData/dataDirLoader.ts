@@ -190,6 +190,7 @@ async function loadUpToZxid(
     trustEmptySnapshot: true,
     datadirAutocreate: false,
     dbAutocreate: false,
+    ignoresMarkerFiles: true,
   };
   try {
     await recover(fileSystem, dirs, options, loader, loader, recoveryListener, createGzipInflater);

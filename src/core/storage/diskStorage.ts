@@ -108,7 +108,7 @@ export interface AppliedState {
 class LogHold {
   /** Whether the log writer is waiting, so that no transaction can go to the previous log. */
   isReached = false;
-  release = (): void => undefined;
+  release?: () => void;
   readonly released = new Promise<void>((resolve) => (this.release = resolve));
 }
 
@@ -363,7 +363,7 @@ export class DiskStorage implements ServerStorage {
   }
 
   #releaseLog(): void {
-    this.#logHold?.release();
+    this.#logHold?.release?.();
     this.#logHold = null;
   }
 
@@ -519,6 +519,8 @@ export class DiskStorage implements ServerStorage {
     for (const { name } of logFiles.sort((a, b) => (a.firstZxid < b.firstZxid ? -1 : 1)))
       await fileSystem.remove(`${logs}/${name}`);
     await fileSystem.syncDirectory(logs);
+    // A member does this when it stores its next epoch.
+    if (this.#options.canSyncFromLeader !== true) await this.logDirectory.markComplete(true);
     await this.refreshSizes();
   }
 

@@ -33,18 +33,20 @@ export function parseSnapshotName(name: string): { zxid: bigint; compression: Sn
   return zxid === null ? null : { zxid, compression };
 }
 
-/** Name of the file in a member's log directory that holds the directory's ID (see `logDirectoryId.ts`). */
+/** Name of the file in a separate log directory that holds the directory's ID (see `logDirectoryId.ts`). */
 export const directoryIdFileName = "directoryId";
-/** Name of the file in a member's snapshot directory that holds the expected ID of its log directory. */
+/** Name of the file in the snapshot directory that holds the expected ID of the log directory. */
 export const expectedDirectoryIdFileName = "expectedDirectoryId";
-/** Name of the file in a member's snapshot directory that holds the name of its newest log. */
+/** Name of the file in the snapshot directory that holds the name of the newest log. */
 export const newestLogFileName = "newestLog";
+/** Name of the file in the snapshot directory that shows that the data was last served with other voters. */
+export const ensembleMemberFileName = "ensembleMember";
 /** See `finalSnapshot.ts`. */
 export const finalSnapshotPrefix = "finalSnapshot.";
 /** Precedes the regular name of a final snapshot that startup has kept for the operator. */
 export const unusedSnapshotPrefix = "unused-";
 /**
- * Name of the file that holds a member's last zxid at a graceful shutdown. ZooKeeper and every Zabra release
+ * Name of the file that holds a server's last zxid at a graceful shutdown. ZooKeeper and every Zabra release
  * write currentEpoch through this name whenever they synchronize, so the record never outlives that zxid.
  */
 export const shutdownRecordFileName = "currentEpoch.tmp";

@@ -2,6 +2,7 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { formatSharedDirHint } from "./errors.ts";
 import {
+  ensembleMemberFileName,
   finalSnapshotPrefix,
   parseLogName,
   parseSnapshotName,
@@ -45,6 +46,8 @@ export interface StorageFiles {
   readonly hasNewLogDir: boolean;
   /** Names of the files that a graceful shutdown has left, complete or not. See `finalSnapshot.ts`. */
   readonly shutdownFiles: readonly string[];
+  /** Whether the snapshot directory contains `ensembleMemberFileName`. */
+  readonly hasMemberFile: boolean;
 }
 
 /**
@@ -93,7 +96,8 @@ export async function findDataFiles(
   }
   snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
   logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
-  return { snapshots, logs, tempFiles, shutdownFiles, hasNewLogDir: logListing.isNew };
+  const hasMemberFile = snapshotEntries.some(({ name }) => name === ensembleMemberFileName);
+  return { snapshots, logs, tempFiles, shutdownFiles, hasMemberFile, hasNewLogDir: logListing.isNew };
 }
 
 async function listOrCreateDir(

@@ -8,6 +8,7 @@ import {
   expectedDirectoryIdFileName,
   newestLogFileName,
   parseLogName,
+  shutdownRecordFileName,
 } from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 import { isInNewestLog, readShutdown, type Shutdown } from "./finalSnapshot.ts";
@@ -53,8 +54,8 @@ export async function readBackupFacts(fileSystem: FileSystem, dirs: StorageDirs)
 }
 
 /**
- * Detects when an ensemble member has lost its dataLogDir but kept its dataDir. The member has then lost
- * acknowledged writes, so it must vote as if it had no data until it has synced with a leader.
+ * Detects when a server has lost its dataLogDir but kept its dataDir. It has then lost acknowledged writes.
+ * A member must vote as if it had no data until it has synced, and a standalone server must not start.
  *
  * A separate log directory is assigned a random ID, and dataDir records the expected ID. A volume that is
  * mounted late still has the expected ID, so its logs are accepted. Once the member has synced into a new
@@ -88,7 +89,7 @@ export class LogDirectory {
     this.#random = random;
   }
 
-  /** Whether this is a member's separate log directory, and no transaction is missing. */
+  /** Whether this is a separate log directory, and no transaction is missing. */
   get isComplete(): boolean {
     return this.#isComplete;
   }
@@ -103,8 +104,8 @@ export class LogDirectory {
     return this.#pendingWrite;
   }
 
-  /** Lists a member's data files and reads the marker files. */
-  async findFiles(datadirAutocreate: boolean): Promise<StorageFiles> {
+  /** Lists the data files and reads the marker files. */
+  async findFiles(datadirAutocreate: boolean, isMember: boolean): Promise<StorageFiles> {
     const fileSystem = wrapDiskErrors(this.#disk, "DISK_FAULT");
     const { snapshots, logs } = this.#dirs;
     const readExpectedId = (): Promise<string | null> =>
@@ -112,13 +113,13 @@ export class LogDirectory {
     await this.#pendingWrite;
     this.#facts = noFacts;
     this.#verdict = decideLogTrust(noFacts);
-    const files = await findDataFiles(this.#disk, this.#dirs, datadirAutocreate, async () =>
-      this.#addFacts({ wasDirectoryMissing: true, expectedId: await readExpectedId() }),
-    );
+    const files = await findDataFiles(this.#disk, this.#dirs, datadirAutocreate, async () => {
+      // On a standalone server, an epoch file can be part of a restored backup.
+      if (isMember) await this.#addFacts({ wasDirectoryMissing: true, expectedId: await readExpectedId() });
+    });
     // The facts describe the disk before the writes.
     const expectedId = this.#verdict.writes.includes("expectUnknownId") ? null : await readExpectedId();
-    const epoch = await readTextFile(fileSystem, snapshots, "currentEpoch");
-    const hasSynced = epoch !== null && !/^(0|-1)\s*$/.test(epoch);
+    const hasSynced = await (isMember ? this.#hasEpoch(fileSystem) : this.#canHaveLogged(fileSystem, files));
     await this.#addFacts({
       expectedId,
       hasSynced,
@@ -134,6 +135,17 @@ export class LogDirectory {
     assert(this.#id !== null, "a checked log directory must have an ID");
     this.#isComplete = !this.#verdict.hasLostLogs;
     return files;
+  }
+
+  async #hasEpoch(fileSystem: FileSystem): Promise<boolean> {
+    const epoch = await readTextFile(fileSystem, this.#dirs.snapshots, "currentEpoch");
+    return epoch !== null && !/^(0|-1)\s*$/.test(epoch);
+  }
+
+  /** The record of the newest log is current only after a graceful shutdown. */
+  async #canHaveLogged(fileSystem: FileSystem, { snapshots, shutdownFiles }: StorageFiles): Promise<boolean> {
+    if (!shutdownFiles.includes(shutdownRecordFileName)) return snapshots.length > 0;
+    return snapshots.length > 0 && (await readRecordedLog(fileSystem, this.#dirs.snapshots)) !== "none";
   }
 
   /** Reads what a graceful shutdown has left, and the facts that decide whether to load its snapshot. */

@@ -1,5 +1,5 @@
 /*
- * Decides whether an ensemble member trusts its logs. See "Replaced log directories" in
+ * Decides whether a server trusts its logs. See "Replaced log directories" in
  * docs/design/ensemble.md. This file does no I/O: `logDirectoryId.ts` reads the facts and makes the writes.
  */
 import { parseLogName } from "./fileNames.ts";
@@ -13,11 +13,11 @@ export interface LogFacts {
   readonly expectedId: string | null;
   /** Whether a separate log directory was missing, although dataDir has an epoch. */
   readonly wasDirectoryMissing: boolean;
-  /** Whether the current epoch shows that the member has synchronized with a leader. */
+  /** Whether a member has synchronized with a leader, or a standalone server can have logged a write. */
   readonly hasSynced: boolean;
   /** Whether there is any snapshot or log. */
   readonly hasDataFiles: boolean;
-  /** Null for a standalone server, and if the logs are in a dataDir that expects no ID. */
+  /** Null if the logs are in a dataDir that expects no ID. */
   readonly directory: DirectoryFacts | null;
   /** Null unless the member has shut down gracefully, and has not synchronized since. */
   readonly shutdown: ShutdownFacts | null;
@@ -71,7 +71,7 @@ export type MarkerWrite =
   | "markLost";
 
 export interface LogVerdict {
-  /** Whether the member must vote with epoch 0 until it has synchronized. */
+  /** Whether a member must vote with epoch 0 until it has synchronized, and a standalone server must exit. */
   readonly hasLostLogs: boolean;
   /** Whether the data ends exactly where the member shut down, so that no transaction is missing. */
   readonly endsAtShutdown: boolean;

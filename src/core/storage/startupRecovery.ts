@@ -4,7 +4,7 @@ import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
 import { formatRestoreHint, SnapshotError } from "./errors.ts";
-import { expectedDirectoryIdFileName, shutdownRecordFileName } from "./fileNames.ts";
+import { ensembleMemberFileName, expectedDirectoryIdFileName, shutdownRecordFileName } from "./fileNames.ts";
 import {
   datasync,
   getFileSize,
@@ -16,6 +16,7 @@ import {
 import { consumeFinalSnapshot } from "./finalSnapshot.ts";
 import {
   findDataFiles,
+  getParentDir,
   type LogFile,
   type SnapshotFile,
   type StorageDirs,
@@ -30,7 +31,6 @@ import {
   ZxidOrderChecker,
 } from "./logGapsAndDuplicates.ts";
 import { classifyTail, findLastWrittenLog, readLog, type LogScan } from "./logReader.ts";
-import type { LogVerdict } from "./logTrust.ts";
 import { checkMisnamedSnapshot, fixSnapshotSuffix } from "./misnamedSnapshots.ts";
 import { inspectSnapshot } from "./snapshotFormat.ts";
 import { readSnapshot, type Inflater } from "./snapshotReader.ts";
@@ -219,7 +219,7 @@ const maxSnapshotAttempts = 100;
  * On return, all loaded data is durable across a power failure, including data that a killed process wrote
  * but never synced.
  *
- * @param logDirectory Validates an ensemble member's logs. Read-only callers can omit it.
+ * @param logDirectory Validates the logs. Read-only callers can omit it.
  */
 export async function recover(
   disk: FileSystem,
@@ -231,10 +231,12 @@ export async function recover(
   createInflater: () => Inflater,
   logDirectory = new LogDirectory(disk, dirs, () => 0),
 ): Promise<RecoveryResult> {
-  const files = await (options.canSyncFromLeader === true
-    ? logDirectory.findFiles(options.datadirAutocreate)
-    : findDataFiles(disk, dirs, options.datadirAutocreate));
+  const { canSyncFromLeader: isMember = false, ignoresMarkerFiles = false } = options;
+  const files = await (ignoresMarkerFiles
+    ? findDataFiles(disk, dirs, options.datadirAutocreate)
+    : logDirectory.findFiles(options.datadirAutocreate, isMember));
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
+  if (!isMember && !ignoresMarkerFiles) await checkNotMemberData(fileSystem, dirs, files);
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
   const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
   const fileCount = files.snapshots.length + logs.length;
@@ -267,12 +269,10 @@ export async function recover(
         "an interrupted first startup",
       { code: "TORN_LOG" },
     );
-  if (loadedZxid !== null && shutdown === null)
-    warnIfLogsLost(dirs, files, verdictBeforeReplay, loadedZxid, listener);
   const hasMisnamedSnapshot =
     loadedZxid === null &&
     logs.length === 0 &&
-    (await checkMisnamedSnapshot(fileSystem, dirs.snapshots, options.canSyncFromLeader === true, listener));
+    (await checkMisnamedSnapshot(fileSystem, dirs.snapshots, isMember, listener));
   const initializeFile = await consumeInitializeFile(fileSystem, dirs);
   const hasOverride = initializeFile === "override";
   if (loadedZxid === null) {
@@ -311,23 +311,61 @@ export async function recover(
   txnSink.finishReplay?.();
   fallbackSink.verify(dirs, replayResult.lastZxid);
   const { lastZxid } = replayResult;
-  if (shutdown !== null) {
-    await logDirectory.onRecovered(lastZxid);
-    const { verdict } = logDirectory;
-    if (!verdict.endsAtShutdown) warnIfLogsLost(dirs, files, verdict, loadedZxid ?? 0n, listener);
-    else if (verdictBeforeReplay.hasLostLogs) warnOfReplacedLogs(dirs, lastZxid, listener);
-  }
-  const { hasLostLogs } = logDirectory.verdict;
-  assert(!hasLostLogs || options.canSyncFromLeader === true, "only a member can recover from lost logs");
+  if (shutdown !== null) await logDirectory.onRecovered(lastZxid);
+  const { hasLostLogs, endsAtShutdown } = logDirectory.verdict;
+  if (hasLostLogs && !isMember && !hasOverride) throw createMissingLogsError(dirs, lastZxid);
+  if (endsAtShutdown && verdictBeforeReplay.hasLostLogs) warnOfReplacedLogs(dirs, lastZxid, listener);
+  if (!endsAtShutdown && loadedZxid !== null)
+    warnIfLogsLost(dirs, files, { hasLostLogs, isMember }, loadedZxid, listener);
   assert(!hasLostLogs || !logDirectory.isComplete, "a directory with lost logs must not count as complete");
   const recovery = { loadedName: file?.name, lastZxid };
   await consumeFinalSnapshot(fileSystem, dirs.snapshots, files, finalSnapshot, recovery, listener);
-  // A standalone server logs transactions without writing an epoch.
-  if (shutdown !== null && options.canSyncFromLeader !== true)
-    await fileSystem.remove(`${dirs.snapshots}/${shutdownRecordFileName}`);
   await fileSystem.syncDirectory(dirs.snapshots);
   if (dirs.logs !== dirs.snapshots) await fileSystem.syncDirectory(dirs.logs);
+  // A member takes these steps when it stores its leader's epoch.
+  if (!isMember) await logDirectory.markComplete().then(() => logDirectory.drained);
+  // A record without snapshots is left over from deleted data.
+  const hasRecord =
+    shutdown !== null ||
+    (files.snapshots.length === 0 && files.shutdownFiles.includes(shutdownRecordFileName));
+  if (!isMember && hasRecord) {
+    await fileSystem.remove(`${dirs.snapshots}/${shutdownRecordFileName}`);
+    await fileSystem.syncDirectory(dirs.snapshots);
+  }
   return { ...replayResult, snapshotZxid: loadedZxid, fileCount, hasOverride, hasLostLogs };
+}
+
+/**
+ * Throws if the data was last served with other voters. Their leader would later discard whatever a
+ * standalone server adds.
+ *
+ * DIFFERS: ZooKeeper starts, and acknowledges writes on its own.
+ */
+async function checkNotMemberData(
+  fileSystem: FileSystem,
+  dirs: StorageDirs,
+  { snapshots, logs, hasMemberFile }: StorageFiles,
+): Promise<void> {
+  if (!hasMemberFile) return;
+  const file = `${dirs.snapshots}/${ensembleMemberFileName}`;
+  if (snapshots.length + logs.length === 0) return fileSystem.remove(file);
+  throw new ZabraError(
+    `the data in ${dirs.snapshots} was last served by a member of an ensemble, but this server is ` +
+      "configured to run standalone, so the other members would never see its writes",
+    `add the ensemble's server.N lines to the configuration. Only if this server is to leave the ensemble, delete ${file}`,
+    { code: "MEMBER_DATA", file },
+  );
+}
+
+/** DIFFERS: ZooKeeper serves the last snapshot. */
+function createMissingLogsError(dirs: StorageDirs, lastZxid: bigint): ZabraError {
+  return new ZabraError(
+    `${dirs.logs} is not the log directory that this server last wrote to, so the writes after ` +
+      `${formatHex(lastZxid)} may be missing`,
+    "mount the log volume, or correct dataLogDir. If the server last ran without that volume, unmount the " +
+      `volume instead. To start without those writes, create the file ${getParentDir(dirs.snapshots)}/initialize`,
+    { code: "MISSING_LOGS" },
+  );
 }
 
 /**
@@ -435,7 +473,7 @@ function isInterruptedFirstStart(
 function warnIfLogsLost(
   dirs: StorageDirs,
   { hasNewLogDir }: StorageFiles,
-  { hasLostLogs }: LogVerdict,
+  { hasLostLogs, isMember }: { readonly hasLostLogs: boolean; readonly isMember: boolean },
   loadedZxid: bigint,
   listener: RecoveryListener,
 ): void {
@@ -444,7 +482,7 @@ function warnIfLogsLost(
     `the log directory ${dirs.logs} ${state}, although a snapshot exists at ${formatHex(loadedZxid)}`;
   const reason = hasNewLogDir
     ? describeMissingDir("was missing and has been created")
-    : `${dirs.logs} is not the log directory that this member last wrote to, and the loaded snapshot ` +
+    : `${dirs.logs} is not the log directory that this server last wrote to, and the loaded snapshot ` +
       `ends at ${formatHex(loadedZxid)}`;
   const dryRunReason = hasNewLogDir ? describeMissingDir("is missing") : reason;
   const memberAdvice =
@@ -452,7 +490,7 @@ function warnIfLogsLost(
     "the volume. If you moved all of the logs to that directory, stop the server and delete " +
     `${dirs.snapshots}/${expectedDirectoryIdFileName}. If the logs are gone, start all members: this member ` +
     "votes as if it had no data until it has synced with a leader";
-  const advice = `stop the server and mount the log volume if it is not mounted${hasLostLogs ? memberAdvice : ""}`;
+  const advice = `stop the server and mount the log volume if it is not mounted${hasLostLogs && isMember ? memberAdvice : ""}`;
   listener.warn(`${reason}. The transactions logged after that snapshot are missing; ${advice}`, {
     code: "MISSING_DATA",
     reason,
@@ -464,9 +502,9 @@ function warnIfLogsLost(
 function warnOfReplacedLogs(dirs: StorageDirs, zxid: bigint, listener: RecoveryListener): void {
   const reason =
     `the logs in ${dirs.logs} were removed or replaced. No transaction is missing, ` +
-    `because the data reaches ${formatHex(zxid)}, where the member shut down`;
+    `because the data reaches ${formatHex(zxid)}, where the server shut down`;
   const advice =
-    "if the log volume is not mounted, stop the server and mount it. After a crash, the member needs its logs";
+    "if the log volume is not mounted, stop the server and mount it. After a crash, the server needs its logs";
   listener.warn(`${reason}; ${advice}`, { code: "REPLACED_LOGS", reason });
 }
 

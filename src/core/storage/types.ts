@@ -20,6 +20,8 @@ export interface RecoveryOptions {
    * automatically.
    */
   readonly isEmptyStartExpected?: boolean;
+  /** True for a tool that only reads the data, and whose directories may differ from the server's. */
+  readonly ignoresMarkerFiles?: boolean;
 }
 
 /** The server's interface for appending to the log. `StorageListener.onSynced` reports durability. */

@@ -33,7 +33,7 @@ import { minStallMs } from "../runtime/pauseMonitor.ts";
 import type { ServerClock } from "../runtime/time/clock.ts";
 import { StartupTimer } from "../runtime/time/startupMetrics.ts";
 import type { Autopurge } from "./autopurge.ts";
-import { DeletedFileMonitor } from "./deletedFileMonitor.ts";
+import type { DeletedFileMonitor } from "./deletedFileMonitor.ts";
 import type { LockHandle } from "./diskBackend.ts";
 import type { OpenLogs } from "./fsyncTiming.ts";
 import { monitorLoad } from "../runtime/limits/loadMonitor.ts";
@@ -64,7 +64,8 @@ export class ServerDisk implements StorageListener {
   readonly #stateMachines: StateMachines;
   /** Purges old files. Null for an in-memory server. */
   readonly #autopurge: Autopurge | null;
-  readonly deletedFileMonitor: DeletedFileMonitor;
+  /** Null for an in-memory server. */
+  readonly deletedFileMonitor: DeletedFileMonitor | null;
   readonly #snapshotScheduler: SnapshotScheduler;
   readonly #diskBackend: DiskBackend | null;
   readonly #openLogs: OpenLogs | undefined;
@@ -116,10 +117,12 @@ export class ServerDisk implements StorageListener {
     this.#snapshotScheduler = new SnapshotScheduler(this.#createSchedulerDeps(), log);
     const getState = (): ZooKeeperServer | null =>
       lifecycle.hasFailed || stateMachines.core?.role.kind === "readOnly" ? null : stateMachines.core;
-    this.deletedFileMonitor = new DeletedFileMonitor(
-      async () => this.storage.replaceDeletedFiles?.(getState) ?? true,
-      log,
-    );
+    this.deletedFileMonitor =
+      diskBackend &&
+      new diskBackend.DeletedFileMonitor(
+        async () => this.storage.replaceDeletedFiles?.(getState) ?? true,
+        log,
+      );
   }
 
   /** Locks the data directories until `release` is called. Rejects if another server is using them. */
@@ -170,13 +173,13 @@ export class ServerDisk implements StorageListener {
 
   startBackgroundTasks(): void {
     this.#autopurge?.start();
-    if (this.#diskBackend !== null) this.deletedFileMonitor.start();
+    this.deletedFileMonitor?.start();
   }
 
   /** Stops purges, the search for deleted files, and snapshots that are waiting for free space. */
   stopBackgroundTasks(): void {
     this.#autopurge?.stop();
-    this.deletedFileMonitor.stop();
+    this.deletedFileMonitor?.stop();
     this.#snapshotScheduler.stop();
   }
 
@@ -273,6 +276,23 @@ export class ServerDisk implements StorageListener {
     if ((data.recovery?.fileCount ?? 0) > maxAwaitedFileCount) return this.#measureInBackground();
     await this.storage.refreshSizes();
     this.#measuredMs = monotonicMs();
+  }
+
+  /** Like `PeerDisk.saveFinalSnapshot`, for a standalone server. Call this after the storage is closed. */
+  async saveFinalSnapshot(isOnlyCopy: boolean): Promise<void> {
+    const { core } = this.#stateMachines;
+    if (
+      core === null ||
+      this.#diskBackend === null ||
+      !(this.storage instanceof this.#diskBackend.DiskStorage)
+    )
+      return;
+    if (!isOnlyCopy && !this.storage.logDirectory.isComplete) return;
+    const hasSnapshot = isOnlyCopy || this.#diskBackend.fitsFinalSnapshot(core.tree);
+    await this.storage.writeFinalSnapshot(
+      core.lastProcessedZxid,
+      hasSnapshot ? () => core.createSnapshotSource() : null,
+    );
   }
 
   /** Returns the sizes of the directories. Later calls also reflect changes by other processes. */

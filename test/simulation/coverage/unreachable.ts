@@ -46,6 +46,7 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
   },
   "Used only by a standalone server or `zabra observe`; the simulator runs only ensemble members": {
     "zab/peer/configStore.ts": ["replace"],
+    "storage/startupRecovery.ts": ["createMissingLogsError"],
     "storage/memoryStorage.ts": [
       "constructor",
       "recover",

@@ -46,6 +46,31 @@ export class ScriptedLeader {
     this.#trace(`proposed up to ${toHex(this.#tip.zxid)}`);
   }
 
+  /** Sends proposals while the member looks for deleted files and replaces them. */
+  async proposeWhileReplacingFiles(): Promise<void> {
+    const driver = this.#driver;
+    const { storage, data } = driver.member;
+    const replace = (): Promise<boolean> =>
+      storage.replaceDeletedFiles(() => ({
+        lastProcessedZxid: data.lastZxid,
+        createSnapshotSource: () => data.tree.createSnapshot(data.lastZxid, data.timeouts),
+      }));
+    const firstCall = replace();
+    for (let count = driver.random.nextInt(4); count > 0; count--) await driver.step();
+    await this.propose();
+    await driver.wait(firstCall);
+    for (let callCount = 0, isDone = false; !isDone; callCount++) {
+      verify(callCount < 3, "the member never replaced the deleted files");
+      await driver.settle();
+      this.#apply(driver.expected.acked);
+      isDone = await driver.wait(replace());
+    }
+    await this.settle();
+    this.commit();
+    driver.recordCase("deleted files replaced while serving");
+    await driver.checkPowerLoss("after deleted files were replaced");
+  }
+
   /** Waits until every proposal is on disk, and applies it. */
   async settle(): Promise<void> {
     const { expected } = this.#driver;

@@ -196,7 +196,7 @@ export class StorageExercise {
     await this.#restartWithoutLogs(disk);
   }
 
-  /** The next synchronization must replace a file that an operator has deleted under a running member. */
+  /** A running member must replace a file that an operator has deleted, by itself or when it synchronizes. */
   async #deleteNeededFile(): Promise<void> {
     const driver = this.#driver;
     const { dirs } = driver.options;
@@ -211,6 +211,7 @@ export class StorageExercise {
     this.trace.push(`deleted ${name}`);
     driver.disk.eraseFile(`${directory}/${name}`);
     driver.isProtected = true;
+    if (this.#random.chance(0.5)) await this.#leader.proposeWhileReplacingFiles();
     await this.#leader.synchronize(true);
     driver.isProtected = false;
   }

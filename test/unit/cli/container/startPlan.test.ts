@@ -328,13 +328,13 @@ describe("the container start plan", () => {
       expect(getValue("autopurge.purgeInterval")).to.equal("1");
     });
 
-    it("starts with a warning after a log volume that it has used is dropped", () => {
+    it("exits after a log volume that it has used is dropped", () => {
       mount(confluentDirs[0]);
       declare(confluentDirs[1]);
       writeData(confluentDirs[0], confluentDirs[1]);
       start(confluent);
       rmSync(join(root, confluentDirs[1], "version-2"), { recursive: true });
-      expect(start(confluent).plan.warnings.join()).to.include("writes since the last snapshot are missing");
+      expect(() => start(confluent)).to.throw("exists but has no transaction logs");
     });
 
     it("warns if its empty volumes hide a part of the user's volume", () => {
@@ -773,14 +773,14 @@ describe("the container start plan", () => {
       expect(start(confluent).plan.warnings).to.deep.equal([]);
     });
 
-  it("starts without Confluent's log volume once it has served the data, as the original does", () => {
+  it("leaves a dropped log volume of Confluent's image to a server that expects it", () => {
     mount(...confluentDirs);
     writeData(confluentDirs[0], confluentDirs[1]);
     start(confluent);
     rmSync(join(root, confluentDirs[1], "version-2"), { recursive: true });
-    const started = start(confluent);
-    expect(getDirs(started)).to.deep.equal(confluentDirs);
-    expect(started.plan.warnings.join()).to.include("the writes since the last snapshot are missing");
+    expect(() => start(confluent)).to.throw("exists but has no transaction logs");
+    write(`${confluentDirs[0]}/version-2/expectedDirectoryId`);
+    expect(getDirs(start(confluent))).to.deep.equal(confluentDirs);
   });
 
   it("serves a volume that is mounted twice without logs, but does not choose between two logs", () => {

@@ -25,7 +25,7 @@ describe("the final snapshot of a member whose log directory was replaced", () =
       if (initializePath !== null) disk.putFile(initializePath, new Uint8Array(0));
 
       const logDirectory = new LogDirectory(disk, dirs, () => 0);
-      expect(await logDirectory.findShutdown(await logDirectory.findFiles(true), 1024)).to.deep.equal({
+      expect(await logDirectory.findShutdown(await logDirectory.findFiles(true, true), 1024)).to.deep.equal({
         zxid: shutdownZxid,
         snapshot: { name, zxid: shutdownZxid, compression: "none" },
       });

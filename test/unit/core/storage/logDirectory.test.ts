@@ -41,13 +41,13 @@ async function start(changes: Files = {}, memberDirs = dirs) {
   createDisk(changes);
   const random = new SeededRandom(1);
   const logDirectory = new LogDirectory(disk, memberDirs, () => random.next());
-  return { logDirectory, files: await logDirectory.findFiles(true) };
+  return { logDirectory, files: await logDirectory.findFiles(true, true) };
 }
 
 /** Repeats the recovery after a graceful shutdown at zxid 7. */
 async function recoverAfterShutdown(logDirectory: LogDirectory, recoveredZxid: bigint): Promise<void> {
   putFiles({ "/data/currentEpoch.tmp": "3\n7\n" });
-  await logDirectory.findShutdown(await logDirectory.findFiles(true), 1024);
+  await logDirectory.findShutdown(await logDirectory.findFiles(true, true), 1024);
   await logDirectory.onRecovered(recoveredZxid);
 }
 
@@ -95,7 +95,7 @@ describe("LogDirectory", () => {
     beforeEach(async () => void ({ logDirectory } = await start({ "/logs/directoryId": "B" })));
 
     it("still reports lost logs after a reload", async () => {
-      await logDirectory.findFiles(true);
+      await logDirectory.findFiles(true, true);
       expect(logDirectory.verdict).to.include({ hasLostLogs: true });
     });
 

@@ -23,7 +23,7 @@ describe("the currentEpoch that a member reports in elections", () => {
     const epochs: number[] = [];
     for (const logDir of logDirs) {
       logDirectory = new LogDirectory(disk, { snapshots: snapshotDir, logs: logDir }, () => random.next());
-      await logDirectory.findFiles(true);
+      await logDirectory.findFiles(true, true);
       epochs.push(logDirectory.verdict.hasLostLogs ? 0 : (await loadEpochs(disk, snapshotDir, 0n)).current);
     }
     return epochs;
@@ -161,12 +161,12 @@ describe("the currentEpoch that a member reports in elections", () => {
     it("survives a reload only while an accepted replacement directory stays in place", async () => {
       await startWithLogDirs(replacementLogDir);
       await recordShutdown(disk, snapshotDir, 0n);
-      await logDirectory.findShutdown(await logDirectory.findFiles(true), 1024);
+      await logDirectory.findShutdown(await logDirectory.findFiles(true, true), 1024);
       await logDirectory.onRecovered(0n);
-      await logDirectory.findFiles(true);
+      await logDirectory.findFiles(true, true);
       expect(logDirectory.verdict.hasLostLogs).to.equal(false);
       await replaceTextFile(disk, replacementLogDir, "directoryId", "another volume");
-      await logDirectory.findFiles(true);
+      await logDirectory.findFiles(true, true);
       expect(logDirectory.verdict.hasLostLogs).to.equal(true);
     });
 

@@ -87,7 +87,7 @@ describe("recovery after a graceful shutdown at zxid 1:5", () => {
 
   it("looks for neither the initialize file nor the last transaction in the expected directory", async () => {
     const logDirectory = new LogDirectory(disk, dirs, () => 0);
-    const files = await logDirectory.findFiles(true);
+    const files = await logDirectory.findFiles(true, true);
     disk.faultInjector = ({ path }) => (path.startsWith("/logs") ? createDiskError("EIO", path) : null);
     expect(await logDirectory.findShutdown(files, maxJuteLength)).to.include({ zxid: shutdownZxid });
   });

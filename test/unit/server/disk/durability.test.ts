@@ -106,10 +106,14 @@ describe("durability on the real file system", function () {
     const config = { dataLogDir: join(dir, "b", "logs"), preAllocSize: 8 };
     const server = await startServer({ dataDir: join(dir, "a", "data"), config });
     try {
+      expect(tracker.unsyncedPaths).to.deep.equal([]);
       const client = await RawClient.openSession(server.port);
       for (let i = 0; i < 20; i++) {
         await client.setData("/", Buffer.alloc(1000, i));
-        expect(tracker.unsyncedPaths).to.deep.equal([]);
+        // The record of the newest log is written in the background, because no write depends on it.
+        expect(
+          tracker.unsyncedPaths.filter((path) => !/data.version-2(.newestLog.*)?$/.test(path)),
+        ).to.deep.equal([]);
       }
     } finally {
       await server.stop();

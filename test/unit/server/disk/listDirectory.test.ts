@@ -72,7 +72,7 @@ describe("listDirectory", () => {
       dirs,
       Math.random,
     );
-    await logDirectory.findFiles(true);
+    await logDirectory.findFiles(true, true);
     logDirectory.onLogCreated("log.2");
     writeFileSync(join(dir, "log.10"), "123");
     await logDirectory.markComplete();

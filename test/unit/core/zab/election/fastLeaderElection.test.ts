@@ -951,12 +951,14 @@ describe("FastLeaderElection while the member lists differ", () => {
     while (election.deadlineMs <= endMs) election.tick(election.deadlineMs);
   }
 
-  it("waits for as long as a voter keeps reporting a leader with a disjoint quorum", () => {
+  it("waits until a voter that has reported a leader with a disjoint quorum votes again", () => {
     const peer = startWithNewQuorum();
+    peer.receive(2n, following, 0, threeVoterConfig);
     for (let nowMs = 0; nowMs < 66_000; nowMs += 2000) {
-      if (nowMs < 60_000) peer.receive(2n, following, nowMs, threeVoterConfig);
-      if (nowMs === 60_000)
+      if (nowMs === 60_000) {
         expect([peer.decisions, peer.election.conflictingVoters]).to.deep.equal([[], [2n]]);
+        peer.receive(2n, { leader: 5n }, nowMs, config);
+      }
       // The candidate is running, so it resends its vote.
       peer.receive(5n, { leader: 5n }, nowMs, config);
       runUntil(peer, nowMs + 2000);
