@@ -32,7 +32,7 @@ export class ElectionRules {
   readonly #memberships: Memberships;
   readonly #voterSids: readonly bigint[];
   readonly #abstention: AbstentionRules;
-  readonly #memberLists: MemberListRules;
+  readonly memberLists: MemberListRules;
   #isLooking = false;
   #round: bigint | null = null;
   /** The LOOKING voters' votes in this election, except those that their senders have withdrawn. */
@@ -57,7 +57,7 @@ export class ElectionRules {
     this.#memberships = memberships;
     this.#voterSids = getVoterSids(memberships);
     this.#abstention = new AbstentionRules(local, memberships);
-    this.#memberLists = new MemberListRules(local, memberships[0]);
+    this.memberLists = new MemberListRules(local, memberships[0]);
   }
 
   onStart(): void {
@@ -134,15 +134,15 @@ export class ElectionRules {
     this.#previousLeader = vote.leader;
     this.#votes = [];
     this.#received = [];
-    this.#memberLists.reset();
+    this.memberLists.reset();
   }
 
   // ---- votes ----
 
   #recordWithdrawal(vote: ReceivedVote): void {
     const { sid, state, leader, electionEpoch } = vote;
-    this.#memberLists.onReceived(vote, this.nowMs);
-    const hasOtherVoters = this.#memberLists.hasOtherVoters(this.nowMs);
+    this.memberLists.onReceived(vote, this.nowMs);
+    const hasOtherVoters = this.memberLists.hasOtherVoters(this.nowMs);
     const round = this.#round ?? electionEpoch;
     const isWithdrawal =
       state === PeerState.FOLLOWING
@@ -212,7 +212,7 @@ export class ElectionRules {
       return "that is not its proposal";
     if (!isJointQuorum(this.#memberships, supporterSids)) return "the candidate has no quorum";
     if (!this.#canVote()) return "it must abstain";
-    if (this.#memberLists.hasConflict(supporterSids, this.nowMs))
+    if (this.memberLists.hasConflict(supporterSids, this.nowMs))
       return "voters with another member list could have a second leader";
     if (this.nowMs - this.#quorumSinceMs >= electionTimeouts.finalizeWaitMs) return null;
     const agrees = (sid: bigint): boolean =>
@@ -220,7 +220,7 @@ export class ElectionRules {
       sid === this.#previousLeader ||
       this.#received.findLast((received) => received.sid === sid)?.leader === vote.leader;
     const hasLeaderStopped = this.#isPreviousLeaderLost && vote.leader !== this.#previousLeader;
-    const isUnanimous = this.#voterSids.every(agrees) && !this.#memberLists.hasOtherVoters(this.nowMs);
+    const isUnanimous = this.#voterSids.every(agrees) && !this.memberLists.hasOtherVoters(this.nowMs);
     return hasLeaderStopped && isUnanimous ? null : "it has not waited for a better vote";
   }
 
@@ -249,7 +249,7 @@ export class ElectionRules {
       return "the leader has no quorum";
     // The member's own vote completes the quorum, so the rule for an election applies.
     const isProposal = [vote, ...reports].every((report) => isSameCandidate(report, this.proposal));
-    const hasConflict = isProposal && this.#memberLists.hasConflict(this.#getSupporterSids(vote), this.nowMs);
+    const hasConflict = isProposal && this.memberLists.hasConflict(this.#getSupporterSids(vote), this.nowMs);
     return hasConflict ? "voters with another member list could have a second leader" : null;
   }
 

@@ -138,7 +138,7 @@ export class ElectionTrial {
     else this.#requireResult();
   }
 
-  /** Lets some voters agree on a candidate with the best data. The other voters remain unresponsive. */
+  /** Lets some voters agree on a candidate with the best data. The others remain unresponsive if they can. */
   #requireResult(): void {
     const { random } = this.#context;
     const { sid, dataLoss, lastLoggedZxid } = this.#local;
@@ -164,8 +164,13 @@ export class ElectionTrial {
       return voter === leader ? PeerState.LEADING : PeerState.FOLLOWING;
     };
     const candidate = { leader, peerEpoch: 9n, zxid: makeZxid(9, 1) };
+    const blockingSids = this.#rules.memberLists.getBlockingSids(isEstablished ? sids : [sid, ...sids]);
     this.#repeatVotes(
-      sids.map((voter) => ({ sid: voter, state: getState(voter), ...candidate })),
+      [...new Set([...sids, ...blockingSids])].map((voter) => ({
+        sid: voter,
+        state: getState(voter),
+        ...candidate,
+      })),
       () => this.#election.state !== PeerState.LOOKING,
       "the election did not end, although enough voters agree",
     );

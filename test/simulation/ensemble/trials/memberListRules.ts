@@ -45,6 +45,13 @@ export class MemberListRules {
     });
   }
 
+  /** Returns the voters whose reports of a leader can hold up the election until they vote again. */
+  getBlockingSids(supporterSids: readonly bigint[]): bigint[] {
+    return this.#getReports(Infinity).flatMap(({ sid, membership }) =>
+      membership.isQuorum(membership.voterSids.filter((voter) => !supporterSids.includes(voter))) ? sid : [],
+    );
+  }
+
   #getReports(nowMs: number): ReceivedVote[] {
     return [...this.#latestBySid.values()].flatMap(({ vote, receivedMs }) => {
       const isFresh = vote.state !== PeerState.LOOKING || nowMs - receivedMs < reportLifetimeMs;
