@@ -159,7 +159,7 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
     "move the file to another": "serves a backup that is renamed as the server says",
   },
   "core/storage/startupRecovery.ts": {
-    "mount the log volume": "waits for its logs after a crash if dataLogDir",
+    "mount the log volume": "waits for its logs if dataLogDir",
     "unmount the volume instead": "once the volume that hides them is unmounted",
     "create the file <>": "after one start that accepts the loss of its logs",
     "delete <>": "serves a member's data alone after the printed file is deleted",

@@ -7,7 +7,6 @@ import { loadConfig } from "../../src/server/config/loadConfig.ts";
 import { skipUnless } from "../harness/platform.ts";
 import {
   expectRecovered,
-  forgetFinalSnapshot,
   forgetMarkerFiles,
   getStartError,
   moveFiles,
@@ -132,7 +131,6 @@ describe("advice from the container's entry point", function () {
     it(`serves all writes after Confluent's log volume is mounted ${hasRun ? "again" : "in a swap"}`, async () => {
       mount(...Object.values(confluentDirs));
       await write(hasRun ? enter(confluent) : confluentDirs, paths);
-      forgetFinalSnapshot(confluentDirs);
       moveFiles(confluentDirs.dataLogDir, join(root, "dangling"));
       if (hasRun) expect(await getStartError(enter(confluent))).to.include("mount the log volume");
       else expect(await getError(confluent)).to.include("docker volume ls --filter dangling=true");
@@ -146,7 +144,6 @@ describe("advice from the container's entry point", function () {
     await write(confluentDirs, paths);
     await write(confluentDirs, [], { snapCount: 2 });
     await write(confluentDirs, ["/lost"]);
-    forgetFinalSnapshot(confluentDirs);
     rmSync(confluentDirs.dataLogDir, { recursive: true });
     const [name, value] = readAdvice(await getError(confluent), /without those writes, set (\w+)=(\w+)/);
     enter({ ...confluent, [name]: value });
@@ -161,7 +158,6 @@ describe("advice from the container's entry point", function () {
       rmSync(official.dataLogDir, { recursive: true, force: true });
       const dirs = enter({});
       await write(dirs, [path]);
-      forgetFinalSnapshot(dirs);
     }
     await expectServed({});
   });
@@ -171,7 +167,6 @@ describe("advice from the container's entry point", function () {
     await write(official, paths);
     await write(official, [], { snapCount: 2 });
     await write(official, ["/lost"]);
-    forgetFinalSnapshot(official);
     rmSync(official.dataLogDir, { recursive: true });
     const { dataDir, dataLogDir } = enter({});
     expect({ dataDir, dataLogDir }).to.deep.equal(official);

@@ -91,16 +91,8 @@ export function write(dirs: Dirs, paths: readonly string[], settings: Settings =
   return serve(dirs, ({ connectString }) => createZnodes(connectString, paths), settings);
 }
 
-/** Deletes what a graceful shutdown has left, so that the files are those of a crash. */
-export function forgetFinalSnapshot({ dataDir }: Dirs): void {
-  const dir = join(dataDir, "version-2");
-  for (const name of readdirSync(dir))
-    if (/^(finalSnapshot\.|currentEpoch\.tmp)/.test(name)) rmSync(join(dir, name));
-}
-
 /** Deletes the files that only Zabra writes, so that the data is what ZooKeeper would have left. */
 export function forgetMarkerFiles(dirs: Dirs): void {
-  forgetFinalSnapshot(dirs);
   for (const name of ["expectedDirectoryId", "newestLog"]) rmSync(join(dirs.dataDir, "version-2", name));
   rmSync(join(dirs.dataLogDir, "version-2", "directoryId"));
 }

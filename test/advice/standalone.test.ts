@@ -27,7 +27,6 @@ import { skipUnless } from "../harness/platform.ts";
 import { writeConfig } from "../harness/spawnedServer.ts";
 import {
   expectRecovered,
-  forgetFinalSnapshot,
   forgetMarkerFiles,
   formatFindings,
   getStartError,
@@ -88,7 +87,6 @@ describe("advice for a standalone server", function () {
     for (const path of paths) await write(dirs, [path]);
     // Leave the state of a server that has not taken a snapshot since its first start.
     for (const path of listSnapshots()) if (!path.endsWith(".0")) rmSync(path);
-    forgetFinalSnapshot(dirs);
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
@@ -361,14 +359,7 @@ describe("advice for a standalone server", function () {
     ["is a new disk", (): string => join(root, "new")],
     ["is not set", (): string => dirs.dataDir],
   ] as const) {
-    it(`serves all writes after a graceful stop if dataLogDir ${accident}`, async () => {
-      await write(dirs, ["/last"]);
-      const changedDirs = { ...dirs, dataLogDir: getLogDir() };
-      expect(await write(changedDirs, [])).to.include("No transaction is missing");
-      await expectRecovered(changedDirs, [...paths, "/last"]);
-    });
-
-    it(`waits for its logs after a crash if dataLogDir ${accident}`, async () => {
+    it(`waits for its logs if dataLogDir ${accident}`, async () => {
       const changedDirs = { ...dirs, dataLogDir: getLogDir() };
       for (let start = 0; start < 2; start++)
         expect(await getStartError(changedDirs)).to.include("mount the log volume, or correct dataLogDir");
@@ -387,19 +378,31 @@ describe("advice for a standalone server", function () {
       "",
     );
     expect(await write(dirs, ["/new"])).to.include("are missing");
-    forgetFinalSnapshot(dirs);
     await expectRecovered(dirs, ["/new"]);
   });
 
   it("keeps the writes under a mount point once the volume that hides them is unmounted", async () => {
-    await write(dirs, []);
     renameSync(dirs.dataLogDir, join(root, "volume"));
+    writeFileSync(join(dirs.dataDir, "initialize"), "");
     await write(dirs, ["/hidden"]);
-    forgetFinalSnapshot(dirs);
     expect(await getStartError({ ...dirs, dataLogDir: join(root, "volume") })).to.include(
       "unmount the volume",
     );
-    await expectRecovered(dirs, [...paths, "/hidden"]);
+    await expectRecovered(dirs, ["/hidden"]);
+  });
+
+  it("serves ZooKeeper's data after a first start without the log volume, during which a client connected", async () => {
+    forgetMarkerFiles(dirs);
+    expect(await runDoctor(dirs)).not.to.include("replaced");
+    renameSync(dirs.dataLogDir, join(root, "volume"));
+    await write(dirs, []);
+    await expectRecovered({ ...dirs, dataLogDir: join(root, "volume") }, paths);
+  });
+
+  it("accepts moved logs that continue after the recorded log", async () => {
+    writeFileSync(join(snapshotDir, "newestLog"), "log.1");
+    moveFiles(logDir, join(root, "new", "version-2"), "log.");
+    await expectRecovered({ ...dirs, dataLogDir: join(root, "new") }, paths);
   });
 
   it("rejects a new dataLogDir while the logs are in dataDir", async () => {

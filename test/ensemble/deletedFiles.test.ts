@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -78,17 +78,37 @@ describe("a running standalone server whose files are deleted", function () {
     expect(await readCopy(dataDir)).to.include.members(names);
   });
 
-  it("keeps its data in memory until the directory exists again", async () => {
+  it("creates a deleted directory again", async () => {
     const names = await writeUntil(server.connectString, () => true);
     rmSync(join(dataDir, "version-2"), { recursive: true });
+    await waitFor(
+      "the snapshot",
+      () => existsSync(join(dataDir, "version-2")) && hasFile(dataDir, /^snapshot\.\w+$/),
+      {
+        timeoutMs: 30_000,
+        intervalMs: 20,
+      },
+    );
+    names.push(...(await writeUntil(server.connectString, () => true)));
+    expect(await readCopy(dataDir)).to.include.members(names);
+  });
+
+  it("keeps its data in memory until it can write to the directory again", async () => {
+    const names = await writeUntil(server.connectString, () => true);
+    const dir = join(dataDir, "version-2");
+    rmSync(dir, { recursive: true });
+    symlinkSync(join(dataDir, "disk"), dir);
     await waitFor(
       "the error",
       () => errors.some((text) => text.includes("cannot replace the deleted files")),
       { timeoutMs: 30_000, intervalMs: 20 },
     );
-    const laterNames = writeUntil(server.connectString, () => true);
-    mkdirSync(join(dataDir, "version-2"));
-    names.push(...(await laterNames));
+    rmSync(dir);
+    await waitFor("the snapshot", () => existsSync(dir) && hasFile(dataDir, /^snapshot\.\w+$/), {
+      timeoutMs: 30_000,
+      intervalMs: 20,
+    });
+    names.push(...(await writeUntil(server.connectString, () => true)));
     expect(await readCopy(dataDir)).to.include.members(names);
   });
 });

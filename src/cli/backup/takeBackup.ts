@@ -254,7 +254,7 @@ async function captureFromDataDir(
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));
   if (zxid !== null && state.zxid < zxid) {
-    const problem = `the logs in ${sourceDirs.logs} end before the server's shutdown at ${formatHex(zxid)}`;
+    const problem = `the logs in ${sourceDirs.logs} end before the member's shutdown at ${formatHex(zxid)}`;
     const fix = "mount the server's current dataLogDir volume, or back up another member if there is one";
     const shutdown = { zxid, hasFinalSnapshot: false, recoveredZxid: state.zxid };
     if (decideLogTrust({ ...facts, shutdown }).hasLostLogs)

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { finalSnapshotPrefix, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isOnTmpfs, isOnUserVolume, isOnVolume, isWithin, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
@@ -107,8 +107,6 @@ export const findLastLogZxid = (dir: string): bigint =>
   listLogZxids(dir).reduce((a, b) => (a > b ? a : b), 0n);
 export const hasSnapshots = (dir: string): boolean =>
   listDataFiles(dir).some((name) => parseSnapshotName(name) !== null);
-export const hasFinalSnapshot = (dir: string): boolean =>
-  listDataFiles(dir).some((name) => name.startsWith(finalSnapshotPrefix));
 export const hasEpoch = (dir: string): boolean => listDataFiles(dir).includes("currentEpoch");
 export const hasData = (dir: string): boolean => hasSnapshots(dir) || hasLogs(dir) || hasEpoch(dir);
 

@@ -30,7 +30,6 @@ import {
   findOtherLocations,
   hasData,
   hasEpoch,
-  hasFinalSnapshot,
   hasLogs,
   hasSnapshots,
   hasWurstmeisterMount,
@@ -218,14 +217,11 @@ function listNotes(
   ];
 }
 
-/**
- * Returns whether a standalone server must get the override for missing logs. The override would discard a
- * final snapshot, which needs no logs.
- */
+/** Returns whether a standalone server must get the override for missing logs. */
 function acceptsMissingLogs(container: Container, translation: Translation): boolean {
   const { dataDir, dataLogDir } = container.location;
   if (container.variables.getFlag("ZABRA_ACCEPT_MISSING_LOGS") !== true) return false;
-  const isMissing = hasSnapshots(dataDir) && !hasLogs(dataLogDir) && !hasFinalSnapshot(dataDir);
+  const isMissing = hasSnapshots(dataDir) && !hasLogs(dataLogDir);
   const isStandalone = countMembers(container, translation) <= 1 && !hasEpoch(dataDir);
   return isMissing && isStandalone;
 }

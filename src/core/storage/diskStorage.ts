@@ -404,6 +404,7 @@ export class DiskStorage implements ServerStorage {
     this.#snapshotTrigger.onRecovered(result.txnCount, result.txnBytes);
     this.#logWriter.baseZxid = result.lastZxid;
     this.#isDataIntact = true;
+    await this.#markCompleteIfStandalone();
     return result;
   }
 
@@ -519,9 +520,15 @@ export class DiskStorage implements ServerStorage {
     for (const { name } of logFiles.sort((a, b) => (a.firstZxid < b.firstZxid ? -1 : 1)))
       await fileSystem.remove(`${logs}/${name}`);
     await fileSystem.syncDirectory(logs);
-    // A member does this when it stores its next epoch.
-    if (this.#options.canSyncFromLeader !== true) await this.logDirectory.markComplete(true);
+    await this.#markCompleteIfStandalone();
     await this.refreshSizes();
+  }
+
+  /** A member marks its log directory as complete when it stores its next epoch. */
+  async #markCompleteIfStandalone(): Promise<void> {
+    if (this.#options.canSyncFromLeader === true) return;
+    await this.logDirectory.markComplete(!this.needsLogs);
+    await this.logDirectory.drained;
   }
 
   async #writeSnapshot(source: SnapshotSource, priority: SnapshotPriority): Promise<WrittenSnapshot> {

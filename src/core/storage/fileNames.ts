@@ -46,7 +46,7 @@ export const finalSnapshotPrefix = "finalSnapshot.";
 /** Precedes the regular name of a final snapshot that startup has kept for the operator. */
 export const unusedSnapshotPrefix = "unused-";
 /**
- * Name of the file that holds a server's last zxid at a graceful shutdown. ZooKeeper and every Zabra release
+ * Name of the file that holds a member's last zxid at a graceful shutdown. ZooKeeper and every Zabra release
  * write currentEpoch through this name whenever they synchronize, so the record never outlives that zxid.
  */
 export const shutdownRecordFileName = "currentEpoch.tmp";

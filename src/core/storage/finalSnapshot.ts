@@ -1,5 +1,5 @@
 /*
- * A server with a separate log directory records its last zxid when it shuts down gracefully, and writes a
+ * A member with a separate log directory records its last zxid when it shuts down gracefully, and writes a
  * final snapshot at that zxid. If the next start finds a log directory without the expected ID, it loads that
  * snapshot, and the zxid decides whether transactions are missing. Containers that keep only dataDir
  * therefore restart without loss.
@@ -20,17 +20,6 @@ import { hasErrorCode, type FileSystem } from "./fileSystem.ts";
 import type { SnapshotFile, StorageDirs, StorageFiles } from "./findDataFiles.ts";
 import { locateTxn } from "./truncation.ts";
 import type { RecoveryListener } from "./types.ts";
-
-/** A snapshot of a larger tree would delay the shutdown by more than about a second. */
-const maxFinalSnapshotNodes = 250_000;
-const maxFinalSnapshotBytes = 64 * 1024 * 1024;
-
-export function fitsFinalSnapshot(tree: {
-  readonly nodeCount: number;
-  readonly approximateDataSize: number;
-}): boolean {
-  return tree.nodeCount <= maxFinalSnapshotNodes && tree.approximateDataSize <= maxFinalSnapshotBytes;
-}
 
 /** What a graceful shutdown has left, if the member has not synchronized since. */
 export interface Shutdown {
@@ -71,7 +60,7 @@ export async function readShutdownZxid(fileSystem: FileSystem, snapshotDir: stri
   );
   const match = /^(\d+)\n(\w+)\n$/.exec(record ?? "");
   const epoch = await readTextFile(fileSystem, snapshotDir, "currentEpoch");
-  return match !== null && match[1] === (epoch?.trim() ?? "0") ? parseHex(match[2]) : null;
+  return match !== null && match[1] === epoch?.trim() ? parseHex(match[2]) : null;
 }
 
 export async function isInNewestLog(

@@ -8,7 +8,6 @@ import {
   expectedDirectoryIdFileName,
   newestLogFileName,
   parseLogName,
-  shutdownRecordFileName,
 } from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 import { isInNewestLog, readShutdown, type Shutdown } from "./finalSnapshot.ts";
@@ -22,6 +21,7 @@ import {
 } from "./findDataFiles.ts";
 import {
   decideLogTrust,
+  isRecordedLogMissing,
   noFacts,
   unknownId,
   type LogFacts,
@@ -131,7 +131,11 @@ export class LogDirectory {
     this.#newestLog = await readRecordedLog(fileSystem, snapshots);
     this.#id = await readTextFile(fileSystem, logs, directoryIdFileName);
     const newestLog = files.logs.at(-1)?.name ?? null;
-    await this.#addFacts({ directory: { id: this.#id, trustedId, newestLog, recordedLog: this.#newestLog } });
+    // A standalone ZooKeeper can have added logs. Its zxids are consecutive, so the replay detects a gap.
+    const isContinued =
+      !isMember && newestLog !== null && !isRecordedLogMissing(this.#newestLog ?? "", [newestLog]);
+    const recordedLog = isContinued ? newestLog : this.#newestLog;
+    await this.#addFacts({ directory: { id: this.#id, trustedId, newestLog, recordedLog } });
     assert(this.#id !== null, "a checked log directory must have an ID");
     this.#isComplete = !this.#verdict.hasLostLogs;
     return files;
@@ -142,9 +146,7 @@ export class LogDirectory {
     return epoch !== null && !/^(0|-1)\s*$/.test(epoch);
   }
 
-  /** The record of the newest log is current only after a graceful shutdown. */
-  async #canHaveLogged(fileSystem: FileSystem, { snapshots, shutdownFiles }: StorageFiles): Promise<boolean> {
-    if (!shutdownFiles.includes(shutdownRecordFileName)) return snapshots.length > 0;
+  async #canHaveLogged(fileSystem: FileSystem, { snapshots }: StorageFiles): Promise<boolean> {
     return snapshots.length > 0 && (await readRecordedLog(fileSystem, this.#dirs.snapshots)) !== "none";
   }
 

@@ -13,7 +13,7 @@ import {
   type FileHandle,
   type FileSystem,
 } from "./fileSystem.ts";
-import { consumeFinalSnapshot } from "./finalSnapshot.ts";
+import { consumeFinalSnapshot, readShutdown } from "./finalSnapshot.ts";
 import {
   findDataFiles,
   getParentDir,
@@ -240,7 +240,11 @@ export async function recover(
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
   const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
   const fileCount = files.snapshots.length + logs.length;
-  const shutdown = await logDirectory.findShutdown({ ...files, logs }, options.maxJuteLength);
+  // Without a new epoch, nothing shows whether another server has continued or replaced the data since the
+  // shutdown. A standalone server therefore does not rely on the record.
+  const shutdown = await (isMember
+    ? logDirectory.findShutdown({ ...files, logs }, options.maxJuteLength)
+    : readShutdown(fileSystem, dirs, files));
   const finalSnapshot = shutdown?.snapshot ?? null;
   const verdictBeforeReplay = logDirectory.verdict;
   const snapshots = [...files.snapshots];
@@ -311,7 +315,7 @@ export async function recover(
   txnSink.finishReplay?.();
   fallbackSink.verify(dirs, replayResult.lastZxid);
   const { lastZxid } = replayResult;
-  if (shutdown !== null) await logDirectory.onRecovered(lastZxid);
+  if (isMember && shutdown !== null) await logDirectory.onRecovered(lastZxid);
   const { hasLostLogs, endsAtShutdown } = logDirectory.verdict;
   if (hasLostLogs && !isMember && !hasOverride) throw createMissingLogsError(dirs, lastZxid);
   if (endsAtShutdown && verdictBeforeReplay.hasLostLogs) warnOfReplacedLogs(dirs, lastZxid, listener);
@@ -320,18 +324,10 @@ export async function recover(
   assert(!hasLostLogs || !logDirectory.isComplete, "a directory with lost logs must not count as complete");
   const recovery = { loadedName: file?.name, lastZxid };
   await consumeFinalSnapshot(fileSystem, dirs.snapshots, files, finalSnapshot, recovery, listener);
+  // A standalone server logs transactions without writing an epoch.
+  if (shutdown !== null && !isMember) await fileSystem.remove(`${dirs.snapshots}/${shutdownRecordFileName}`);
   await fileSystem.syncDirectory(dirs.snapshots);
   if (dirs.logs !== dirs.snapshots) await fileSystem.syncDirectory(dirs.logs);
-  // A member takes these steps when it stores its leader's epoch.
-  if (!isMember) await logDirectory.markComplete().then(() => logDirectory.drained);
-  // A record without snapshots is left over from deleted data.
-  const hasRecord =
-    shutdown !== null ||
-    (files.snapshots.length === 0 && files.shutdownFiles.includes(shutdownRecordFileName));
-  if (!isMember && hasRecord) {
-    await fileSystem.remove(`${dirs.snapshots}/${shutdownRecordFileName}`);
-    await fileSystem.syncDirectory(dirs.snapshots);
-  }
   return { ...replayResult, snapshotZxid: loadedZxid, fileCount, hasOverride, hasLostLogs };
 }
 
@@ -350,9 +346,10 @@ async function checkNotMemberData(
   const file = `${dirs.snapshots}/${ensembleMemberFileName}`;
   if (snapshots.length + logs.length === 0) return fileSystem.remove(file);
   throw new ZabraError(
-    `the data in ${dirs.snapshots} was last served by a member of an ensemble, but this server is ` +
+    `the data in ${dirs.snapshots} has been served by a member of an ensemble, but this server is ` +
       "configured to run standalone, so the other members would never see its writes",
-    `add the ensemble's server.N lines to the configuration. Only if this server is to leave the ensemble, delete ${file}`,
+    "if this server is still a member, add the ensemble's server.N lines to the configuration. If it has " +
+      `run standalone since, or is to leave the ensemble, delete ${file}`,
     { code: "MEMBER_DATA", file },
   );
 }
@@ -502,9 +499,9 @@ function warnIfLogsLost(
 function warnOfReplacedLogs(dirs: StorageDirs, zxid: bigint, listener: RecoveryListener): void {
   const reason =
     `the logs in ${dirs.logs} were removed or replaced. No transaction is missing, ` +
-    `because the data reaches ${formatHex(zxid)}, where the server shut down`;
+    `because the data reaches ${formatHex(zxid)}, where the member shut down`;
   const advice =
-    "if the log volume is not mounted, stop the server and mount it. After a crash, the server needs its logs";
+    "if the log volume is not mounted, stop the server and mount it. After a crash, the member needs its logs";
   listener.warn(`${reason}; ${advice}`, { code: "REPLACED_LOGS", reason });
 }
 

@@ -1,6 +1,10 @@
+import { access } from "node:fs/promises";
+import { join } from "node:path";
 import { clearTimeout, delay, monotonicMs, setTimeout } from "../../node/realTime.ts";
-import { getErrorMessage } from "../../util/errorInspection.ts";
+import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import type { Log } from "../log/logger.ts";
+import { watchMounts } from "./dataDirMountCheck.ts";
+import { nodeFileSystem } from "./nodeFileSystem.ts";
 
 const minIntervalMs = 1000;
 const maxIntervalMs = 10_000;
@@ -13,19 +17,24 @@ const maxFinalWaitMs = 2000;
 /** Calls `DiskStorage.replaceDeletedFiles` while the server runs, and once more when it stops. */
 export class DeletedFileMonitor {
   readonly #replace: () => Promise<boolean>;
+  readonly #dirs: readonly string[];
   readonly #log: Log;
+  #findUnmountedVolume: (() => string | undefined) | null = null;
   #timer: NodeJS.Timeout | undefined;
   #pendingCheck: Promise<boolean> = Promise.resolve(true);
   #isStopped = false;
   #hasLoggedFailure = false;
 
-  constructor(replace: () => Promise<boolean>, log: Log) {
+  /** @param dirs The directories in which to create version-2 again if it is deleted. */
+  constructor(replace: () => Promise<boolean>, dirs: readonly string[], log: Log) {
+    this.#dirs = [...new Set(dirs)];
     this.#replace = replace;
     this.#log = log;
   }
 
   start(delayMs = minIntervalMs): void {
     if (this.#isStopped) return;
+    if (this.#dirs.length > 0) this.#findUnmountedVolume ??= watchMounts(this.#dirs);
     this.#timer = setTimeout(() => void this.#checkAndRestart(), delayMs).unref();
   }
 
@@ -48,8 +57,20 @@ export class DeletedFileMonitor {
     this.start(isDone ? Math.max(minIntervalMs, intervalMs) : retryDelayMs);
   }
 
+  /** Files under the mount point of an unmounted volume would be hidden when it returns. */
+  async #recreateDirs(): Promise<void> {
+    for (const dir of this.#dirs.map((parent) => join(parent, "version-2"))) {
+      const isMissing = await access(dir).then(
+        () => false,
+        (error: unknown) => getErrorCode(error) === "ENOENT",
+      );
+      if (isMissing && this.#findUnmountedVolume?.() === undefined) await nodeFileSystem.makeDirectory(dir);
+    }
+  }
+
   async #check(): Promise<boolean> {
     try {
+      await this.#recreateDirs();
       const isDone = await this.#replace();
       this.#hasLoggedFailure &&= !isDone;
       return isDone;

@@ -12,8 +12,6 @@ import { createSlicePacer } from "./snapshotPacing.ts";
 /* Modules needed only by a server with data directories. `runServer` loads them on demand. */
 
 export { nodeFileSystem as fileSystem } from "./nodeFileSystem.ts";
-export { DiskStorage };
-export { fitsFinalSnapshot } from "../../core/storage/finalSnapshot.ts";
 export { Autopurge } from "./autopurge.ts";
 export { DeletedFileMonitor } from "./deletedFileMonitor.ts";
 export { getFreeBytes, getDiskFullHint, describeFullVolume } from "./diskFullHints.ts";

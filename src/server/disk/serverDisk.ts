@@ -121,6 +121,8 @@ export class ServerDisk implements StorageListener {
       diskBackend &&
       new diskBackend.DeletedFileMonitor(
         async () => this.storage.replaceDeletedFiles?.(getState) ?? true,
+        // A member's directory also held its epochs, and the other members have its data.
+        config.ensemble === null ? [config.disk.dataDir, config.disk.dataLogDir] : [],
         log,
       );
   }
@@ -278,21 +280,10 @@ export class ServerDisk implements StorageListener {
     this.#measuredMs = monotonicMs();
   }
 
-  /** Like `PeerDisk.saveFinalSnapshot`, for a standalone server. Call this after the storage is closed. */
-  async saveFinalSnapshot(isOnlyCopy: boolean): Promise<void> {
+  /** Writes a snapshot of a standalone server whose logs have disappeared. */
+  async saveStandaloneTree(): Promise<void> {
     const { core } = this.#stateMachines;
-    if (
-      core === null ||
-      this.#diskBackend === null ||
-      !(this.storage instanceof this.#diskBackend.DiskStorage)
-    )
-      return;
-    if (!isOnlyCopy && !this.storage.logDirectory.isComplete) return;
-    const hasSnapshot = isOnlyCopy || this.#diskBackend.fitsFinalSnapshot(core.tree);
-    await this.storage.writeFinalSnapshot(
-      core.lastProcessedZxid,
-      hasSnapshot ? () => core.createSnapshotSource() : null,
-    );
+    if (core !== null) await this.storage.takeSnapshot(core.createSnapshotSource(), "required");
   }
 
   /** Returns the sizes of the directories. Later calls also reflect changes by other processes. */

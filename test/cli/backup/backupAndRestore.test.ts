@@ -221,7 +221,7 @@ describe("the backup and restore tooling", function () {
     write("currentEpoch.tmp", "0\nffff\n");
     const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir);
     expect([code, readdirSync(backupsDir)]).to.deep.equal([1, []]);
-    expect(stderr).to.include("end before the server's shutdown at 0xffff");
+    expect(stderr).to.include("end before the member's shutdown at 0xffff");
     write("directoryId", "1");
     const backupWithId = await runCli("backup", backupsDir, "--from", dataDir);
     expect(backupWithId.code).to.equal(0);

@@ -41,12 +41,12 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "storage/logReader.ts": ["classifyTailStrictly"],
     "storage/logDirectoryId.ts": ["readBackupFacts"],
     "storage/fileNames.ts": ["isLogDirectoryExpected"],
-    "storage/logTrust.ts": ["isRecordedLogMissing"],
     "tree/dataTree.ts": ["findHighSequenceCounters"],
   },
   "Used only by a standalone server or `zabra observe`; the simulator runs only ensemble members": {
     "zab/peer/configStore.ts": ["replace"],
     "storage/startupRecovery.ts": ["createMissingLogsError"],
+    "storage/logTrust.ts": ["isRecordedLogMissing"],
     "storage/memoryStorage.ts": [
       "constructor",
       "recover",

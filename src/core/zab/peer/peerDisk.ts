@@ -10,7 +10,6 @@ import {
   type EpochKind,
 } from "../../storage/epochFiles.ts";
 import type { FileSystem } from "../../storage/fileSystem.ts";
-import { fitsFinalSnapshot } from "../../storage/finalSnapshot.ts";
 import { readLeaderSnapshot } from "../../storage/snapshotReader.ts";
 import { streamSnapshot } from "../../storage/snapshotWriter.ts";
 import type { HistoryReader } from "../roleInterfaces.ts";
@@ -18,6 +17,10 @@ import type { PeerData } from "./peerData.ts";
 
 /** The signature that follows a snapshot on the wire. */
 const snapshotSignature = "BenWasHere";
+
+/** A snapshot of a larger tree would delay the shutdown by more than about a second. */
+const maxFinalSnapshotNodes = 250_000;
+const maxFinalSnapshotBytes = 64 * 1024 * 1024;
 
 /** Bytes of transactions sent to a learner per event-loop iteration. They must outpace new writes. */
 const maxBurstBytes = 4 * 1024 * 1024;
@@ -228,7 +231,9 @@ export class PeerDisk {
     if (!isOnlyCopy && !this.#storage.logDirectory.isComplete) return;
     const data = this.#data;
     const { tree, timeouts } = data;
-    if (!isOnlyCopy && !fitsFinalSnapshot(tree)) return this.#storage.writeFinalSnapshot(data.lastZxid, null);
+    const isSmall =
+      tree.nodeCount <= maxFinalSnapshotNodes && tree.approximateDataSize <= maxFinalSnapshotBytes;
+    if (!isOnlyCopy && !isSmall) return this.#storage.writeFinalSnapshot(data.lastZxid, null);
     if (!isOnlyCopy) await this.applyLogTail();
     await this.#storage.writeFinalSnapshot(data.lastZxid, (zxid) => tree.createSnapshot(zxid, timeouts));
   }
