@@ -88,7 +88,7 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
     "--repair": "loses only the writes that the doctor names in a repair",
     "trust.empty=true": "replays all logs after one start with snapshot.trust.empty",
     "Restore the backup if data":
-      "gives advice that saves the data if the whole dataDir of a running server was deleted",
+      "gives advice that saves the data if version-2 of a running member was deleted",
     "move the files in <>": "from the leader instead of repairing it",
     "rename it to snapshot.X": "member if the serving members have lost theirs",
   },

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { createSeededRandom } from "../../harness/load.ts";
 import type { ServerOptions } from "../../harness/server.ts";
@@ -60,7 +60,8 @@ export function moveLogs(dir: string, hasSeparateLogDir: boolean): void {
   const [sourceDir, targetDir] = hasSeparateLogDir ? dirs : dirs.toReversed();
   if (!existsSync(sourceDir)) return;
   mkdirSync(targetDir, { recursive: true });
-  for (const name of readdirSync(sourceDir)) {
-    if (name.startsWith("log.")) renameSync(join(sourceDir, name), join(targetDir, name));
-  }
+  const names = readdirSync(sourceDir).filter((name) => name.startsWith("log."));
+  for (const name of names) renameSync(join(sourceDir, name), join(targetDir, name));
+  // The manual requires this step for a directory that has held the logs before.
+  if (names.length > 0) rmSync(join(targetDir, "directoryId"), { force: true });
 }

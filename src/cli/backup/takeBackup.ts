@@ -235,9 +235,12 @@ async function captureFromDataDir(
       `If the server has no dataLogDir, pass --logs ${quoteShellArg(source)} to continue`,
     );
   const sourceDirs = await findStorageDirs(snapshotDir, logs);
-  // The ID identifies the log directory, if dataDir expects one.
+  const facts = await readBackupFacts(nodeFileSystem, sourceDirs);
   const hasId = isLogDirectoryExpected((name) => existsSync(join(snapshotDir, name)));
-  if (logs !== undefined && !hasId && !(await hasLogs(sourceDirs.logs))) {
+  // The ID identifies the log directory even if it is empty. A member's ID is checked with the copy.
+  const isIdentified =
+    hasId && (decideLogTrust(facts).canBackUp || existsSync(join(snapshotDir, "currentEpoch")));
+  if (logs !== undefined && !isIdentified && !(await hasLogs(sourceDirs.logs))) {
     const problem = `${sourceDirs.logs} contains no transaction logs`;
     if (resolve(sourceDirs.logs) === resolve(snapshotDir))
       onWarning(`${problem}, so the backup lacks any writes since the last snapshot`);
@@ -245,11 +248,12 @@ async function captureFromDataDir(
       throw new ZabraError(
         `${problem}, so the backup could be missing the latest transactions; mount the log volume, or ` +
           "correct --logs",
-        `If no client has connected since the last snapshot, pass --logs ${quoteShellArg(source)} for this run only`,
+        hasId
+          ? ""
+          : `If no client has connected since the last snapshot, pass --logs ${quoteShellArg(source)} for this run only`,
       );
   }
   const newestLog = (await readRecordedLog(nodeFileSystem, snapshotDir)) ?? "";
-  const facts = await readBackupFacts(nodeFileSystem, sourceDirs);
   const zxid = await readShutdownZxid(wrapDiskErrors(nodeFileSystem, "DISK_FAULT"), snapshotDir);
   await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await runInterruptibly(signal, () => loadCopy(dataDir, sourceDirs, onWarning));

@@ -180,8 +180,8 @@ describe("the backup and restore tooling", function () {
     const mountPoint = join(tempDir, "unmounted");
     mkdirSync(join(mountPoint, "version-2"), { recursive: true });
     const backupOfEmptyLogs = await runCli("backup", backupsDir, "--from", dataDir, "--logs", mountPoint);
-    expect([backupOfEmptyLogs.code, readdirSync(backupsDir)]).to.deep.equal([1, []]);
-    expect(backupOfEmptyLogs.stderr).to.include("mount the server's dataLogDir volume");
+    expect([backupOfEmptyLogs.code, readdirSync(backupsDir)]).to.deep.equal([2, []]);
+    expect(backupOfEmptyLogs.stderr).to.include("mount the log volume");
     const staleExport = await runCli("export", dataDir);
     expect(staleExport.stderr).to.include("pass it with --logs");
     const backup = await runCli("backup", backupsDir, "--from", dataDir, "--logs", logDir);

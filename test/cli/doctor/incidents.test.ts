@@ -122,20 +122,29 @@ describe("zabra doctor during an incident", function () {
     expect(findings.map(({ cause }) => cause).join()).to.include("may be paused");
   });
 
-  it("gives advice that saves the data if the whole dataDir of a running server was deleted", async function () {
+  it("finds no problem once a running server has replaced its deleted dataDir", async function () {
     skipUnless(this, "linux");
     const server = await start({});
     await createZnode(server, "/a");
     rmSync(server.dataDir, { recursive: true });
-    const problems = await getProblems(server.configFile);
-    expect(problems.map(({ kind }) => kind)).to.deep.equal(["missing-log"]);
-    expect(problems[0].next).to.include(`mkdir -p ${server.dataDir}/version-2;`);
-    mkdirSync(`${server.dataDir}/version-2`, { recursive: true });
     await waitUntilReplaced(server);
     await server.process.stop("SIGKILL");
     await (await start({})).process.stop();
     const { port } = await start({});
     expect((await runCli("shell", "--server", `127.0.0.1:${port}`, "ls", "/")).stdout).to.include("[a, ");
+  });
+
+  it("gives advice that saves the data if version-2 of a running member was deleted", async function () {
+    skipUnless(this, "linux");
+    const [member] = await startEnsemble();
+    await createZnode(member, "/a");
+    rmSync(`${member.dataDir}/version-2`, { recursive: true });
+    const problem = (await getProblems(member.configFile)).find(({ kind }) => kind === "missing-log");
+    expect(problem?.next).to.include(`mkdir -p ${member.dataDir}/version-2;`);
+    mkdirSync(`${member.dataDir}/version-2`);
+    await waitUntilReplaced(member);
+    await member.process.stop("SIGKILL");
+    expect((await runCli("export", member.dataDir)).stdout).to.include('"/a"');
   });
 
   it("asks for the log directory of a member, whether it is running or not", async function () {

@@ -64,21 +64,25 @@ async function checkStandaloneVolumes(clientPort: number): Promise<void> {
     ),
   );
 
-  for (const [marker, service, logs, volumes] of [
-    ["logsInLogDir", "twoVolumes", "log/version-2", bothVolumes],
-    ["logsInDataDir", "oneVolume", "data/version-2/log.1", ["data"]],
+  for (const [marker, service, logs, volumes, exitCode] of [
+    // The marker shows that the logs were there, so their loss needs the override.
+    ["logsInLogDir", "twoVolumes", "log/version-2", bothVolumes, 2],
+    ["logsInDataDir", "oneVolume", "data/version-2/log.1", ["data"], 0],
   ] as const)
-    await check(`accepts missing logs only with ${marker} or ZABRA_ACCEPT_MISSING_LOGS`, async () => {
-      const directory = extractVolumes(service);
-      const start = (variables?: Environment): Promise<number | null> =>
-        runEntryPoint(
-          prepareConfluentContainer(directory, 1, { ...twoVolumes.variables, ...variables }, volumes),
-        );
-      rmSync(`${directory}/1/${logs}`, { recursive: true });
-      assertMatches(await start(), 0, "with the marker");
-      rmSync(`${directory}/1/data/${marker}`);
-      assertMatches([await start(), await start({ ZABRA_ACCEPT_MISSING_LOGS: "true" })], [2, 0]);
-    });
+    await check(
+      `checks for missing logs with and without ${marker}, unless ZABRA_ACCEPT_MISSING_LOGS is set`,
+      async () => {
+        const directory = extractVolumes(service);
+        const start = (variables?: Environment): Promise<number | null> =>
+          runEntryPoint(
+            prepareConfluentContainer(directory, 1, { ...twoVolumes.variables, ...variables }, volumes),
+          );
+        rmSync(`${directory}/1/${logs}`, { recursive: true });
+        assertMatches(await start(), exitCode, "with the marker");
+        rmSync(`${directory}/1/data/${marker}`);
+        assertMatches([await start(), await start({ ZABRA_ACCEPT_MISSING_LOGS: "true" })], [2, 0]);
+      },
+    );
 
   await check("regenerates a stored zoo.cfg unless it was edited", async () => {
     const ticks: string[] = [];
