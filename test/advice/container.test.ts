@@ -162,11 +162,20 @@ describe("advice from the container's entry point", function () {
     await expectServed({});
   });
 
+  it("serves a backup that is copied into the only volume", async () => {
+    mount(official.dataDir);
+    await write({ ...official, dataLogDir: official.dataDir }, paths);
+    await expectServed({});
+  });
+
   it("keeps the layout of an existing container that mounts only /data, and accepts lost logs on request", async () => {
     mount(official.dataDir);
     await write(official, paths);
     await write(official, [], { snapCount: 2 });
     await write(official, ["/lost"]);
+    // The data can come from a former member.
+    for (const name of ["acceptedEpoch", "currentEpoch"])
+      writeFileSync(join(official.dataDir, "version-2", name), "0");
     rmSync(official.dataLogDir, { recursive: true });
     const { dataDir, dataLogDir } = enter({});
     expect({ dataDir, dataLogDir }).to.deep.equal(official);

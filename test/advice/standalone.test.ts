@@ -331,6 +331,9 @@ describe("advice for a standalone server", function () {
     );
     cpSync(newest, join(freshSnapshots, "backup.bin"));
     const [file] = readAdvice(await getStartError(fresh), /(\S+) looks like a snapshot.*rename the file/);
+    expect(await runDoctor(fresh))
+      .to.include(file)
+      .and.include("rename the file");
     const [zxid] = readAdvice(await runCommand(`zabra snapshot ${file} | tail -n 1`), /0x([0-9a-f]+)/);
     renameSync(file, join(freshSnapshots, `snapshot.${zxid}`));
     await expectRecovered(fresh, paths);

@@ -88,7 +88,8 @@ export function restrictToVolumes(files: ContainerFiles, location: DataLocation)
 export function storesLogsInDataDir(files: ContainerFiles, { dataDir, dataLogDir }: DataLocation): boolean {
   if (dataDir !== join(files.root, "data") || dataLogDir !== join(files.root, "datalog")) return false;
   if (existsSync(join(dataDir, logsInDataDirMarker))) return !hasLogs(dataLogDir);
-  const isNew = !wasUsed(dataDir) && !wasUsed(dataLogDir);
+  // A restored backup has its logs next to its snapshots.
+  const isNew = (!wasUsed(dataDir) || hasLogs(dataDir)) && !wasUsed(dataLogDir);
   return isNew && isOnUserVolume(files, dataDir) && !isOnUserVolume(files, dataLogDir);
 }
 

@@ -29,7 +29,6 @@ import {
   findImageOfDataDir,
   findOtherLocations,
   hasData,
-  hasEpoch,
   hasLogs,
   hasSnapshots,
   hasWurstmeisterMount,
@@ -222,12 +221,13 @@ function acceptsMissingLogs(container: Container, translation: Translation): boo
   const { dataDir, dataLogDir } = container.location;
   if (container.variables.getFlag("ZABRA_ACCEPT_MISSING_LOGS") !== true) return false;
   const isMissing = hasSnapshots(dataDir) && !hasLogs(dataLogDir);
-  const isStandalone = countMembers(container, translation) <= 1 && !hasEpoch(dataDir);
-  return isMissing && isStandalone;
+  const keys = listKeys(container, translation);
+  const isStandalone = getMemberIds(keys).length <= 1 && !keys.includes("dynamicConfigFile");
+  return isMissing && isStandalone && container.addressTemplate === undefined;
 }
 
-function countMembers({ configFile }: Container, translation: Translation): number {
-  return getMemberIds([...(configFile?.valueByKey ?? collectValues(translation)).keys()]).length;
+function listKeys({ configFile }: Container, translation: Translation): string[] {
+  return [...(configFile?.valueByKey ?? collectValues(translation)).keys()];
 }
 
 function planEmptyFile(path: string): PlannedFile {
@@ -357,7 +357,7 @@ function planServerId(
   const path = join(location.dataDir, "myid");
   const storedId = readOptionalFile(path)?.trim();
   const requested = suppliedId ?? readRequestedId(variables, list);
-  const isEnsemble = countMembers(container, translation) > 1;
+  const isEnsemble = getMemberIds(listKeys(container, translation)).length > 1;
   const write = (id: string): ReturnType<typeof planServerId> => ({
     id,
     files: [{ path, contents: Buffer.from(`${id}\n`) }],

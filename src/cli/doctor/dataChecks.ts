@@ -5,6 +5,7 @@ import { charsetHint } from "../../core/jvm/strings.ts";
 import { highSequence, maxSequence } from "../../core/requests/writes/sequenceLimit.ts";
 import { isCorruptionError } from "../../core/storage/errors.ts";
 import { finalSnapshotPrefix, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { findMisnamedSnapshot } from "../../core/storage/misnamedSnapshots.ts";
 import { describeLogEnd } from "../../core/storage/logFormat.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import { wallMs } from "../../node/realTime.ts";
@@ -85,8 +86,14 @@ async function examineFiles(
   const missingLogsFinding = lockOwner === null ? checkMissingLogs(location) : null;
   if (missingLogsFinding !== null)
     return { name, findings: [missingLogsFinding], state: null, lockOwner, repair: null, dryRun: null };
-  const { isEmpty, findings } = checkLayout(location, lockOwner !== null);
-  if (isEmpty) return { name, findings, state: null, lockOwner, repair: null, dryRun: null };
+  const layout = checkLayout(location, lockOwner !== null);
+  // The dry run reports a snapshot with a wrong name.
+  if (
+    layout.isEmpty &&
+    (await findMisnamedSnapshot(nodeFileSystem, location.dirs.snapshots).catch(() => null)) === null
+  )
+    return { name, findings: layout.findings, state: null, lockOwner, repair: null, dryRun: null };
+  const findings = layout.isEmpty ? [] : layout.findings;
   findings.push(...(await checkOwnershipAndDiskSpace(location)));
   // A server releases its lock when a write fails. While it holds the lock, the disk works or hangs.
   if (lockOwner === null) findings.push(...(await checkDiskWrites(location)));

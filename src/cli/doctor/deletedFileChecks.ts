@@ -35,6 +35,7 @@ export function createDeletedFilesFinding(location: DataLocation): Finding {
     weight: "todo",
     cause:
       `files that the running server needs are missing from ${dirs}: they were deleted` +
+      (missingDirs.length > 0 ? ", or their volume is not mounted" : "") +
       (location.isLogDirAssumed === true ? ", or dataLogDir is another directory" : ""),
     loss:
       "none while the server is running, but " +

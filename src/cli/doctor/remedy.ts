@@ -135,7 +135,7 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
           : "") +
         (remedy.missingDirs.length === 0
           ? ""
-          : `as the server's user, run: mkdir -p ${remedy.missingDirs.map(quoteShellArg).join(" ")}; `) +
+          : `only if the volume is still mounted, run as the server's user: mkdir -p ${remedy.missingDirs.map(quoteShellArg).join(" ")}; `) +
         "a server that is serving clients replaces deleted files within seconds, so leave it running and " +
         `run the doctor again. If the files are still missing, ${remedy.location.isMember ? "the" : "stop all clients that write. The"} ` +
         `server ${formatBackupHint(remedy.location, wording)}. After that, ${wording.restart} opens a new ` +

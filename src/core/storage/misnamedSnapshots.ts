@@ -49,7 +49,7 @@ export async function fixSnapshotSuffix(
 const maxInspectedFiles = 20;
 
 /** Returns the path of a snapshot in an otherwise empty directory that is not named `snapshot.<zxid>`. */
-async function findMisnamedSnapshot(fileSystem: FileSystem, dir: string): Promise<string | null> {
+export async function findMisnamedSnapshot(fileSystem: FileSystem, dir: string): Promise<string | null> {
   const entries = (await fileSystem.list(dir)) ?? [];
   // The server's own extra snapshots remain if an operator resets it by deleting log.* and snapshot.*.
   const candidates = entries.filter(
@@ -88,7 +88,7 @@ export async function checkMisnamedSnapshot(
   const advice =
     "to serve it, rename the file to snapshot.<zxid> while the server is stopped. `zabra snapshot <file>` " +
     "prints the zxid on its last line. To start with an empty tree, move the file to another directory";
-  if (!canSyncFromLeader) throw new ZabraError(reason, advice, { code: "MIXED_FOLDERS" });
+  if (!canSyncFromLeader) throw new ZabraError(reason, advice, { code: "MISSING_FOLDER" });
   listener.warn(`${reason}, so this server does not vote until it has synced with a leader; ${advice}`, {
     code: "MISSING_DATA",
     reason,

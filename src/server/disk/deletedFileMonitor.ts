@@ -18,23 +18,26 @@ const maxFinalWaitMs = 2000;
 export class DeletedFileMonitor {
   readonly #replace: () => Promise<boolean>;
   readonly #dirs: readonly string[];
+  readonly #canRecreateDirs: boolean;
   readonly #log: Log;
   #findUnmountedVolume: (() => string | undefined) | null = null;
   #timer: NodeJS.Timeout | undefined;
   #pendingCheck: Promise<boolean> = Promise.resolve(true);
   #isStopped = false;
   #hasLoggedFailure = false;
+  #unmountedVolume: string | undefined;
 
-  /** @param dirs The directories in which to create version-2 again if it is deleted. */
-  constructor(replace: () => Promise<boolean>, dirs: readonly string[], log: Log) {
+  /** @param canRecreateDirs Whether to create version-2 in `dirs` again if it is deleted. */
+  constructor(replace: () => Promise<boolean>, dirs: readonly string[], canRecreateDirs: boolean, log: Log) {
     this.#dirs = [...new Set(dirs)];
+    this.#canRecreateDirs = canRecreateDirs;
     this.#replace = replace;
     this.#log = log;
   }
 
-  start(delayMs = minIntervalMs): void {
+  start(delayMs = minIntervalMs, findUnmountedVolume?: () => string | undefined): void {
     if (this.#isStopped) return;
-    if (this.#dirs.length > 0) this.#findUnmountedVolume ??= watchMounts(this.#dirs);
+    this.#findUnmountedVolume ??= findUnmountedVolume ?? watchMounts(this.#dirs);
     this.#timer = setTimeout(() => void this.#checkAndRestart(), delayMs).unref();
   }
 
@@ -57,20 +60,31 @@ export class DeletedFileMonitor {
     this.start(isDone ? Math.max(minIntervalMs, intervalMs) : retryDelayMs);
   }
 
-  /** Files under the mount point of an unmounted volume would be hidden when it returns. */
+  /** Such a volume still has its files, and would hide new ones when it returns. */
+  #hasUnmountedVolume(): boolean {
+    const volume = this.#findUnmountedVolume?.();
+    if (volume !== undefined && volume !== this.#unmountedVolume)
+      this.#log.error(
+        `the volume at ${volume} has been unmounted, but this server needs it for its next file`,
+      );
+    this.#unmountedVolume = volume;
+    return volume !== undefined;
+  }
+
   async #recreateDirs(): Promise<void> {
     for (const dir of this.#dirs.map((parent) => join(parent, "version-2"))) {
       const isMissing = await access(dir).then(
         () => false,
         (error: unknown) => getErrorCode(error) === "ENOENT",
       );
-      if (isMissing && this.#findUnmountedVolume?.() === undefined) await nodeFileSystem.makeDirectory(dir);
+      if (isMissing) await nodeFileSystem.makeDirectory(dir);
     }
   }
 
   async #check(): Promise<boolean> {
     try {
-      await this.#recreateDirs();
+      if (this.#hasUnmountedVolume()) return true;
+      if (this.#canRecreateDirs) await this.#recreateDirs();
       const isDone = await this.#replace();
       this.#hasLoggedFailure &&= !isDone;
       return isDone;

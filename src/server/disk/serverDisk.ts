@@ -121,8 +121,9 @@ export class ServerDisk implements StorageListener {
       diskBackend &&
       new diskBackend.DeletedFileMonitor(
         async () => this.storage.replaceDeletedFiles?.(getState) ?? true,
+        [config.disk.dataDir, config.disk.dataLogDir],
         // A member's directory also held its epochs, and the other members have its data.
-        config.ensemble === null ? [config.disk.dataDir, config.disk.dataLogDir] : [],
+        config.ensemble === null,
         log,
       );
   }

@@ -225,7 +225,7 @@ describe("zabra doctor during an incident", function () {
     for (const path of [`${server.dataDir}/version-2`, server.dataDir]) {
       rmSync(path, { recursive: true });
       const steps = (await getProblems(server.configFile)).map(({ next }) => next);
-      expect(steps.join()).to.match(/^as the server's user, run: mkdir -p \S+\/1\/version-2;/);
+      expect(steps.join()).to.match(/^only if the volume is still mounted, .*: mkdir -p \S+\/1\/version-2;/);
     }
     await server.process.stop("SIGKILL");
     expect(await getProblems(server.configFile)).to.not.deep.equal([]);
