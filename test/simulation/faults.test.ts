@@ -15,12 +15,14 @@ const operationsByFileKind = {
   log: "open find read write datasync truncate size close stat remove",
   snapshot: "open find read write datasync size close stat rename remove",
   epoch: "open find read write datasync close stat rename",
+  marker: "open find read write datasync close stat rename",
   directory: "list syncDirectory",
 };
 
 /** Returns a label for the operation and the kind of file, such as "read log". */
 function getFaultPoint({ name, path }: DiskOperation): string {
   const file = path.slice(path.lastIndexOf("/") + 1).replace(/\.tmp$/, "");
+  if (/^(directoryId|expectedDirectoryId|newestLog)$/.test(file)) return `${name} marker`;
   const kind = /^(log|snapshot)\./.exec(file)?.[1] ?? (file.endsWith("Epoch") ? "epoch" : "directory");
   return `${name} ${kind}`;
 }
