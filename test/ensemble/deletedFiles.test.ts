@@ -52,7 +52,7 @@ describe("a running standalone server whose files are deleted", function () {
     dataDir = mkdtempSync(join(tmpdir(), "zabra-deleted-"));
     errors = [];
     const ignore = (): void => undefined;
-    const error = (...args: unknown[]): void => void errors.push(String(args.at(-1)));
+    const error = (...args: unknown[]): void => void errors.push(args.map(String).join(" "));
     const log = { debug: ignore, info: ignore, warn: ignore, error };
     server = await startServer({ dataDir, config: { preAllocSize: 64 }, log });
   });
@@ -91,6 +91,16 @@ describe("a running standalone server whose files are deleted", function () {
     );
     names.push(...(await writeUntil(server.connectString, () => true)));
     expect(await readCopy(dataDir)).to.include.members(names);
+  });
+
+  it("exits with an error if it is stopped before it can replace the files", async () => {
+    await writeUntil(server.connectString, () => true);
+    const dir = join(dataDir, "version-2");
+    rmSync(dir, { recursive: true });
+    symlinkSync(join(dataDir, "disk"), dir);
+    await server.stop();
+    expect(await server.closed).to.deep.equal({ exitCode: 20 });
+    expect(errors.join()).to.include("lack acknowledged writes");
   });
 
   it("keeps its data in memory until it can write to the directory again", async () => {

@@ -16,7 +16,8 @@ export async function hasDeletedFiles(
   queryAgain: () => Promise<ExpectedFiles | null>,
 ): Promise<boolean> {
   // Files that prevent a restart have their own finding.
-  if (expected === null || findings.some(({ weight }) => weight === "refused")) return false;
+  if (expected === null || findings.some(({ kind, weight }) => weight === "refused" && kind !== "volume"))
+    return false;
   const reachedZxids = [0n, dryRun?.lastZxid ?? 0n, dryRun?.snapshotZxid ?? 0n];
   const isMissing = (storedZxid = "0"): boolean => reachedZxids.every((zxid) => zxid < BigInt(storedZxid));
   return isMissing(expected.storedZxid) && isMissing((await queryAgain())?.storedZxid);

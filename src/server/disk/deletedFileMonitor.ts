@@ -23,6 +23,8 @@ export class DeletedFileMonitor {
   #findUnmountedVolume: (() => string | undefined) | null = null;
   #timer: NodeJS.Timeout | undefined;
   #pendingCheck: Promise<boolean> = Promise.resolve(true);
+  /** The durations of the last ten checks. */
+  #durationsMs: readonly number[] = Array.from({ length: 10 }, () => 0);
   #isStopped = false;
   #hasLoggedFailure = false;
   #unmountedVolume: string | undefined;
@@ -46,17 +48,23 @@ export class DeletedFileMonitor {
     clearTimeout(this.#timer);
   }
 
-  /** Makes the last check. Call this after `stop`, while the server can still commit. */
-  async checkAtShutdown(): Promise<void> {
+  /**
+   * Makes the last check, and resolves to false if deleted files cannot be replaced. Call this after `stop`,
+   * while the server can still commit.
+   */
+  async checkAtShutdown(): Promise<boolean> {
     await this.#pendingCheck;
     const deadlineMs = monotonicMs() + maxFinalWaitMs;
     while (!(await this.#check()) && monotonicMs() < deadlineMs) await delay(retryDelayMs);
+    return !this.#hasLoggedFailure;
   }
 
   async #checkAndRestart(): Promise<void> {
     const startMs = monotonicMs();
     const isDone = await (this.#pendingCheck = this.#check());
-    const intervalMs = Math.min(maxIntervalMs, (monotonicMs() - startMs) * intervalsPerListing);
+    // A repair or a stall makes single checks slow, but only many files make all of them slow.
+    this.#durationsMs = [...this.#durationsMs.slice(1), monotonicMs() - startMs];
+    const intervalMs = Math.min(maxIntervalMs, Math.min(...this.#durationsMs) * intervalsPerListing);
     this.start(isDone ? Math.max(minIntervalMs, intervalMs) : retryDelayMs);
   }
 
@@ -92,7 +100,7 @@ export class DeletedFileMonitor {
       if (!this.#hasLoggedFailure)
         this.#log.error(
           `cannot replace the deleted files: ${getErrorMessage(error)}. Only this process has the data, so do ` +
-            "not stop it. Writes wait until the directory exists and has free space",
+            "not stop it. Writes and new sessions wait until the directory exists and has free space",
         );
       this.#hasLoggedFailure = true;
       return true;

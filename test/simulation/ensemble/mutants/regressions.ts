@@ -112,8 +112,9 @@ export const regressionMutants: Mutants = {
     patches: [
       {
         file: "storage/startupRecovery.ts",
-        before: "const { hasLostLogs } = logDirectory.verdict;",
+        before: "const { hasLostLogs, endsAtShutdown } = logDirectory.verdict;",
         after:
+          "const { endsAtShutdown } = logDirectory.verdict; " +
           "const hasLostLogs = logDirectory.verdict.hasLostLogs && (files.hasNewLogDir || shutdown !== null);",
       },
     ],
