@@ -27,8 +27,10 @@ describe("reopenForSyncedWrites", () => {
 
   it("opens nothing if the descriptor's path leads to another file, as on Deno", async function () {
     const syncedFd = await reopenForSyncedWrites(fd);
-    // Not every file system gets synced writes.
-    if (syncedFd === null) this.skip();
+    if (syncedFd === null) {
+      process.stdout.write("skipped: the temporary directory's file system gets no synced writes\n");
+      return this.skip();
+    }
     fs.closeSync(syncedFd);
     const otherPath = join(dir, "other");
     fs.writeFileSync(otherPath, "");
