@@ -91,6 +91,7 @@ export {
   anonymousObserverSid,
   ElectionProtocol,
   initialAddressBytesMax,
+  HistoryId,
   InitialMessage,
   Notification,
   notificationBytesMax,

@@ -1,6 +1,6 @@
 import { JuteError } from "../jute/juteError.ts";
 import type { JuteReader } from "../jute/reader.ts";
-import { codec } from "../jute/schema.ts";
+import { codec, long, int, record, type Infer } from "../jute/schema.ts";
 import type { JuteWriter } from "../jute/writer.ts";
 import { getEpoch } from "../zxidAndHex.ts";
 
@@ -80,6 +80,21 @@ export const notificationBytesMax = 1024 * 512;
 const epochlessNotificationBytes = 28;
 const unversionedNotificationBytes = 40;
 
+/** Zabra only: names a history, and says where it began. See spec/extensions.md#history-identity. */
+export const HistoryId = record("HistoryId", {
+  id: long,
+  /** The end of the data that the history has inherited, or 0 if it began empty. */
+  baseZxid: long,
+  /** The epoch of the history's first own transaction. */
+  firstEpoch: int,
+});
+export type HistoryId = Infer<typeof HistoryId>;
+
+/** Reads the identity that follows ZooKeeper's fields of a message. Returns null if there is none. */
+export function readHistoryId(reader: JuteReader): HistoryId | null {
+  return reader.remaining < HistoryId.bytesMin ? null : HistoryId.read(reader);
+}
+
 /** A vote and the state of the server that sends it. */
 export interface Notification {
   /** One of `PeerState`. A notification with any other value is ignored. */
@@ -99,6 +114,8 @@ export interface Notification {
   version: number;
   /** The sender's committed config, or "" if `version` is less than 2. */
   config: string;
+  /** Zabra only: the identity of the sender's history, if it has one. */
+  history?: HistoryId;
 }
 
 /**
@@ -130,7 +147,9 @@ function readNotification(reader: JuteReader): Notification {
   if (length < 0) {
     throw new JuteError("LENGTH", reader.position - 4, `length ${length} is negative`, "config");
   }
-  return { ...vote, peerEpoch, version, config: reader.readText(length) };
+  const config = reader.readText(length);
+  const history = readHistoryId(reader);
+  return { ...vote, peerEpoch, version, config, ...(history === null ? {} : { history }) };
 }
 
 function writeNotification(writer: JuteWriter, notification: Notification): void {
@@ -144,4 +163,5 @@ function writeNotification(writer: JuteWriter, notification: Notification): void
   const mark = writer.beginFrame();
   writer.writeText(notification.config);
   writer.endFrame(mark);
+  if (notification.history !== undefined) HistoryId.write(writer, notification.history);
 }

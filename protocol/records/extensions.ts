@@ -3,7 +3,7 @@
 // negotiated, and what ZooKeeper does with it.
 import { JuteReader } from "../jute/reader.ts";
 import { JuteWriter } from "../jute/writer.ts";
-import { notificationVersion } from "./election.ts";
+import { HistoryId, notificationVersion, readHistoryId } from "./election.ts";
 
 // ---- notifications ------------------------------------------------------------------------------
 
@@ -34,6 +34,21 @@ export const extensionPacketTypes = {
   /** Zabra only: a learner's timestamp in the zxid field, which a leader that sends MOVE returns at once. */
   ECHO: 102,
 } as const;
+
+// ---- LEADERINFO ---------------------------------------------------------------------------------
+
+/** Encodes LEADERINFO data. ZooKeeper reads only `protocolVersion`. */
+export function encodeLeaderInfo(protocolVersion: number, history: HistoryId | null): Uint8Array {
+  const writer = new JuteWriter(4 + HistoryId.bytesMin);
+  writer.writeInt(protocolVersion);
+  if (history !== null) HistoryId.write(writer, history);
+  return writer.view();
+}
+
+/** Returns the identity in LEADERINFO data, or null if the leader has sent none. */
+export function decodeLeaderHistory(data: Uint8Array | null): HistoryId | null {
+  return data === null || data.length < 4 ? null : readHistoryId(new JuteReader(data, 4));
+}
 
 // ---- PING ---------------------------------------------------------------------------------------
 

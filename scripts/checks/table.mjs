@@ -203,6 +203,7 @@ older/directories            |  45 | code | ${apache} | npm run compat:older -- 
 suites/clients               | 180 | code | ${apache} | npm run compat -- --server both --quiet
 suites/client-bugs           |  30 | code | | npx tsx compat/tools/testing/bugs.ts
 
+ensemble/accidents           |  45 | docs | ${apache} | npx tsx compat/faults/accidents/check.ts
 ensemble/loop                |  30 | code | | npm run loop:ensemble -- ${seconds}
 ensemble/reconfig            |  30 | code | | npm run loop:reconfig -- ${seconds}
 ensemble/reconfig-mixed      |  30 | code | ${apache} | npm run loop:reconfig -- ${seconds} --kinds apache,zabra

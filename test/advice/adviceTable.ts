@@ -173,6 +173,10 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   "core/zab/leader/epochAgreement.ts": {
     "copy the value in currentEpoch": "elects a leader after an exhausted acceptedEpoch is reset",
   },
+  "core/zab/peer/historyGuard.ts": {
+    "move version-2 out of their": "serves the chosen history after the ${choice} data is moved away",
+    "Delete the copy when you": "brings back the writes from the copy of data without an identity",
+  },
   "core/zab/peer/lookingState.ts": {
     "file named initialize": "keeps the remaining data if one of two empty members gets the initialize file",
     "mount the dataLogDir volume and": "keeps all writes if the log volumes of a majority are mounted late",

@@ -92,6 +92,7 @@ describe("advice from the container's entry point", function () {
       mountPoints.push(confluentDirs.dataDir);
       await write(official, ["/other"]);
       forgetMarkerFiles(official);
+      mkdirSync(join(confluentDirs.dataLogDir, "version-2"));
       await write(confluentDirs, paths);
       forgetMarkerFiles(confluentDirs);
       expect(await getError(confluent)).to.include(

@@ -410,7 +410,7 @@ describe("advice for an ensemble member", function () {
     forgetShutdown(third);
     renameSync(getLogDir(third), `${third.dir}-hidden`);
     mkdirSync(getLogDir(third));
-    const message = await launchUntil(third, /is not the log directory/);
+    const message = await launchUntil(third, /lacks the logs/);
     expect(message).to.include("so unmount the volume").and.not.include("initialize");
     await third.stop();
     rmSync(getLogDir(third), { recursive: true });
@@ -463,7 +463,7 @@ describe("advice for an ensemble member", function () {
     forgetShutdown(third);
     writeFileSync(join(getLogDir(third), "directoryId"), "1");
     const [file] = readAdvice(
-      await launchUntil(third, /is not the log directory/),
+      await launchUntil(third, /lacks the logs/),
       /stop the server and delete (\S+)\. /,
     );
     await third.stop();

@@ -29,7 +29,7 @@ async function writeUntil(connectString: string, isDone: () => boolean): Promise
 async function readCopy(dataDir: string): Promise<string[]> {
   const copyDir = mkdtempSync(join(tmpdir(), "zabra-deleted-"));
   cpSync(join(dataDir, "version-2"), join(copyDir, "version-2"), { recursive: true });
-  rmSync(join(copyDir, "version-2", "ensembleMember"), { force: true });
+  rmSync(join(copyDir, "version-2", "historyId"), { force: true });
   const server = await startServer({ dataDir: copyDir });
   const zk = await connect(server.connectString);
   const children = await zk.children("/");

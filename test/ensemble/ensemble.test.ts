@@ -257,7 +257,7 @@ describe("servers in an ensemble", function () {
       for (const member of ensemble.members) await member.stop();
       // Create a write that no other member has: run a standalone server on one member's data directory, then
       // snapshot the result.
-      await rm(join(secondFollower.dir, "version-2", "ensembleMember"));
+      await rm(join(secondFollower.dir, "version-2", "historyId"));
       const standaloneServer = await startServer({ dataDir: secondFollower.dir });
       await (await connectTo({ connectString: standaloneServer.connectString })).create("/phantom", "p");
       await standaloneServer.stop();
@@ -374,7 +374,7 @@ describe("servers in an ensemble", function () {
     await waitForSync(follower);
     await follower.stop();
     // Simulate an operator who insists on starting the member as a standalone server, and writes to it.
-    await rm(join(follower.dir, "version-2", "ensembleMember"));
+    await rm(join(follower.dir, "version-2", "historyId"));
     const standaloneServer = await startServer({ dataDir: follower.dir, config: { tickTime: 200 } });
     const standaloneClient = await connectClient(standaloneServer.connectString);
     await standaloneClient.create("/astray", "one");

@@ -285,6 +285,10 @@ export class SimulatedDisk implements FileSystem {
     );
   }
 
+  get directoryPaths(): string[] {
+    return [...this.#directories.keys()];
+  }
+
   listNames(directory: string): Iterable<string> {
     return this.#directories.get(directory)?.entries.keys() ?? [];
   }

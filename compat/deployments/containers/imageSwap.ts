@@ -517,6 +517,8 @@ await checkSwap(
     await write(await up("zoo1", getService(1)), "/retained/member");
     await expectZnode(await up("zoo1", getService(1)), "/retained/member");
     // As after a rollback, a standalone server continues the member's data.
+    await podman("rm", "--force", "--volumes", "zoo1");
+    rmSync(join(getDir(1), "version-2/historyId"));
     await write(await up("zoo1", { volumes: getVolumes(1) }), "/separate");
     await podman("rm", "--all", "--force", "--volumes", "--time=0");
     await assert.rejects(

@@ -18,6 +18,12 @@ const adviceByCode: Readonly<Record<Exclude<HealthCondition["code"], "client_rec
   starting: createOutageAdvice("wait for the server to start"),
   loading: createOutageAdvice("wait until the data is loaded"),
   damaged: { kind: "server", weight: "todo", loss: "unknown", next: runOnHost },
+  other_history: {
+    kind: "server",
+    weight: "refused",
+    loss: "none on this server. The other members lack its writes, which they may have lost",
+    next: "compare the histories with zabra export <dataDir> on each member, and keep a copy of both",
+  },
   no_leader: createOutageAdvice(
     `start any voter that is not running, and check the network; then ${runOnHost}`,
   ),

@@ -183,6 +183,7 @@ export async function checkRunningServer(
   const { leaderless, lastLeaseDisconnect, conditions, hasTimedOut, message } = await checkHealth(config);
   if (hasTimedOut === true) return [createUnresponsiveFinding(message)];
   const codes = conditions?.map(({ code }) => code) ?? [];
+  if (codes.includes("other_history")) return checkHealthConditions(conditions, ["no_leader"], countedCodes);
   const servesReads = codes.includes("read_only") && isReady(codes);
   return [
     ...checkHealthConditions(

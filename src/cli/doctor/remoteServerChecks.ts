@@ -147,6 +147,7 @@ function checkServer(
     if (duplicate !== undefined) return [{ ...createDuplicateIdFinding(server, duplicate), weight }];
     const nameServer = (finding: Finding): Finding => ({ ...finding, cause: `${server}: ${finding.cause}` });
     const otherFindings = checkHealthConditions(conditions, ["no_leader", "read_only"]).map(nameServer);
+    if (conditions.some(({ code }) => code === "other_history")) return otherFindings;
     const peer = findServingPeer(status.row.id, statuses);
     // The server's own reasons assume that there is no leader, and can advise accepting a loss.
     if (peer !== undefined) return [{ ...createJoinFinding(server, peer), weight }, ...otherFindings];

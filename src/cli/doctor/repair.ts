@@ -2,7 +2,7 @@ import { constants, existsSync } from "node:fs";
 import { chown, copyFile, mkdir, readFile, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { getEpoch } from "../../../protocol/zxidAndHex.ts";
-import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { newestLogFileName, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { logHeaderBytes } from "../../core/storage/logFormat.ts";
 import { formatQuarantineDirName } from "../../core/storage/quarantineCorruptData.ts";
 import { fsyncDirectory } from "../../node/durableWrites.ts";
@@ -68,7 +68,7 @@ async function planStepsForError(
   { code, file, offset }: ZabraError,
   lastZxid: bigint,
 ): Promise<RepairStep[]> {
-  if (file !== undefined && offset !== undefined) return planLogTruncation(dirs.logs, file, offset);
+  if (file !== undefined && offset !== undefined) return planLogTruncation(dirs, file, offset);
   if (code === "DAMAGED_SNAPSHOT") {
     if (file !== undefined) return [{ kind: "away", path: file }];
     const names = ((await nodeFileSystem.list(dirs.snapshots)) ?? []).map(({ name }) => name);
@@ -85,14 +85,22 @@ async function planStepsForError(
  * Returns the steps that truncate the history at an offset in a log. Later logs are moved aside, because they
  * would leave a gap.
  */
-async function planLogTruncation(dir: string, path: string, length: number): Promise<RepairStep[]> {
+async function planLogTruncation(
+  { logs: dir, snapshots }: DataLocation["dirs"],
+  path: string,
+  length: number,
+): Promise<RepairStep[]> {
   const zxid = parseLogName(path.slice(dir.length + 1)) ?? 0n;
   const laterLogs = ((await nodeFileSystem.list(dir)) ?? []).filter(
     ({ name }) => (parseLogName(name) ?? -1n) > zxid,
   );
+  // The record would make the server miss the logs that are moved.
+  const recordPath = `${snapshots}/${newestLogFileName}`;
+  const movesRecordedLog = (laterLogs.length > 0 || length <= logHeaderBytes) && existsSync(recordPath);
   return [
     length <= logHeaderBytes ? { kind: "away", path } : { kind: "cut", path, length },
     ...laterLogs.map(({ name }): RepairStep => ({ kind: "away", path: `${dir}/${name}` })),
+    ...(movesRecordedLog ? [{ kind: "away", path: recordPath } as const] : []),
   ];
 }
 

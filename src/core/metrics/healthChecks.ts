@@ -22,6 +22,8 @@ export interface LookingConnectivity {
    * normally.
    */
   readonly waitReason?: string | null;
+  /** True if `waitReason` names members whose data belongs to another history. */
+  readonly hasOtherHistory?: boolean;
   /** True if this member withholds its vote because it may have lost data. */
   readonly isAbstaining?: boolean;
   /** True if another voter reports a leader, which this member has not joined. */
@@ -69,6 +71,7 @@ export type HealthCode =
   | "starting"
   | "loading"
   | "damaged"
+  | "other_history"
   | "no_leader"
   | "synchronising"
   | "no_quorum"
@@ -93,6 +96,7 @@ const readinessEffectByCode: Readonly<Record<HealthCode, "out" | "stays" | "writ
   starting: "out",
   loading: "out",
   damaged: "out",
+  other_history: "out",
   no_leader: "out",
   synchronising: "out",
   // The leader may be partitioned from the other members, which then elect a new leader.
@@ -235,7 +239,8 @@ function checkElection(connectivity: LookingConnectivity): readonly HealthReason
   const causes = unresponsiveSids.length === 0 ? [] : [formatUnresponsiveServers(unresponsiveSids)];
   if (sidsWithoutData.length > 0)
     causes.push(`${formatServerList(sidsWithoutData)} cannot vote because of corrupt or missing data`);
-  if (waitReason !== null) causes.push(waitReason);
+  const conflict = connectivity.hasOtherHistory === true ? waitReason : null;
+  if (waitReason !== null) causes.push(conflict === null ? waitReason : "the members' histories differ");
   const detail = causes.join("; ") || "the election is in progress";
   const reason = {
     code: "no_leader",
@@ -244,7 +249,11 @@ function checkElection(connectivity: LookingConnectivity): readonly HealthReason
       connectivity.isLeaderReported !== true &&
       (sidsWithoutData.length > 0 || connectivity.isAbstaining === true),
   } as const;
-  return corruption === null ? [reason] : [{ code: "damaged", text: corruption }, reason];
+  return [
+    ...(conflict === null ? [] : [{ code: "other_history", text: conflict } as const]),
+    ...(corruption === null ? [] : [{ code: "damaged", text: corruption } as const]),
+    reason,
+  ];
 }
 
 function checkLeaderConnectivity(
@@ -344,7 +353,7 @@ export function formatUnresponsiveServers(sids: readonly bigint[]): string {
   return `${formatServerList(sids)} ${sids.length === 1 ? "is" : "are"} unresponsive`;
 }
 
-function formatServerList(sids: readonly bigint[]): string {
+export function formatServerList(sids: readonly bigint[]): string {
   const last = sids.at(-1);
   if (last === undefined) return "the other servers";
   return sids.length === 1 ? `server ${last}` : `servers ${sids.slice(0, -1).join(", ")} and ${last}`;

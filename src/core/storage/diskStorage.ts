@@ -13,7 +13,7 @@ import { findDataFiles, listExistingDir, type LogFile, type StorageDirs } from "
 import { LogDirectory } from "./logDirectoryId.ts";
 import { LogWriter } from "./logWriter.ts";
 import { purgeDataDirs } from "./purge.ts";
-import { replaceCorruptData } from "./quarantineCorruptData.ts";
+import { copyCurrentData, replaceCorruptData } from "./quarantineCorruptData.ts";
 import { SnapshotTrigger, type SnapshotTriggerOptions } from "./snapCountTrigger.ts";
 import type { Inflater } from "./snapshotReader.ts";
 import {
@@ -291,6 +291,7 @@ export class DiskStorage implements ServerStorage {
     await this.drain();
     // The truncation may delete the log that identifies the directory.
     await this.logDirectory.restoreId();
+    await this.logDirectory.beforeRemovingLogs(zxid);
     const { dirs, maxJuteLength } = this.#options;
     const isTruncated = await truncateAfter(this.#deps.fileSystem, dirs, maxJuteLength, zxid);
     if (!isTruncated) return false;
@@ -357,7 +358,7 @@ export class DiskStorage implements ServerStorage {
     if (this.#logHold !== hold) return true;
     this.#neededLogs = [];
     // If this fails, the log writer examines the directory before it creates a log there.
-    if (this.logDirectory.isComplete) await this.logDirectory.markComplete(true).catch(() => undefined);
+    await this.logDirectory.markComplete(true).catch(() => undefined);
     this.#releaseLog();
     return true;
   }
@@ -422,6 +423,12 @@ export class DiskStorage implements ServerStorage {
     this.#isDataIntact = true;
     await this.refreshSizes();
     return quarantineDirs;
+  }
+
+  /** See `copyCurrentData`. */
+  async copyCurrentData(lastZxid: bigint): Promise<string> {
+    await this.drain();
+    return copyCurrentData(this.#deps.fileSystem, this.#options.dirs, lastZxid);
   }
 
   /** Appends an already encoded transaction. `body` is copied. */

@@ -39,8 +39,8 @@ export const directoryIdFileName = "directoryId";
 export const expectedDirectoryIdFileName = "expectedDirectoryId";
 /** Name of the file in the snapshot directory that holds the name of the newest log. */
 export const newestLogFileName = "newestLog";
-/** Name of the file in the snapshot directory that shows that the data was last served with other voters. */
-export const ensembleMemberFileName = "ensembleMember";
+/** See `historyFile.ts`. */
+export const historyFileName = "historyId";
 /** See `finalSnapshot.ts`. */
 export const finalSnapshotPrefix = "finalSnapshot.";
 /** Precedes the regular name of a final snapshot that startup has kept for the operator. */
@@ -57,6 +57,7 @@ const metadataFileNames: ReadonlySet<string> = new Set([
   "initialize",
   directoryIdFileName,
   expectedDirectoryIdFileName,
+  historyFileName,
   newestLogFileName,
 ]);
 

@@ -2,7 +2,7 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { formatSharedDirHint } from "./errors.ts";
 import {
-  ensembleMemberFileName,
+  historyFileName,
   finalSnapshotPrefix,
   parseLogName,
   parseSnapshotName,
@@ -46,32 +46,28 @@ export interface StorageFiles {
   readonly hasNewLogDir: boolean;
   /** Names of the files that a graceful shutdown has left, complete or not. See `finalSnapshot.ts`. */
   readonly shutdownFiles: readonly string[];
-  /** Whether the snapshot directory contains `ensembleMemberFileName`. */
-  readonly hasMemberFile: boolean;
+  /** Whether the snapshot directory contains `historyFileName`. */
+  readonly hasHistoryFile: boolean;
 }
 
 /**
  * Lists both directories, creating them if they are missing. Throws a ZabraError with exit code 3 if a
  * directory is unusable.
  *
- * @param beforeCreateLogDir Runs before a separate log directory is created for a server that has a
- *   currentEpoch file.
+ * @param beforeCreateLogDir Runs before a separate log directory is created, with the names of the files
+ *   in the snapshot directory.
  */
 export async function findDataFiles(
   fileSystem: FileSystem,
   dirs: StorageDirs,
   datadirAutocreate: boolean,
-  beforeCreateLogDir?: () => Promise<void>,
+  beforeCreateLogDir?: (names: readonly string[]) => Promise<void>,
 ): Promise<StorageFiles> {
   const hasSeparateLogDir = dirs.logs !== dirs.snapshots;
   const snapshotListing = await listOrCreateDir(fileSystem, dirs.snapshots, datadirAutocreate);
-  const hasEpochFile = snapshotListing.entries.some(({ name }) => name === "currentEpoch");
   const logListing = hasSeparateLogDir
-    ? await listOrCreateDir(
-        fileSystem,
-        dirs.logs,
-        datadirAutocreate,
-        hasEpochFile ? beforeCreateLogDir : undefined,
+    ? await listOrCreateDir(fileSystem, dirs.logs, datadirAutocreate, async () =>
+        beforeCreateLogDir?.(snapshotListing.entries.map(({ name }) => name)),
       )
     : snapshotListing;
   const snapshotEntries = snapshotListing.entries;
@@ -96,8 +92,8 @@ export async function findDataFiles(
   }
   snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
   logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
-  const hasMemberFile = snapshotEntries.some(({ name }) => name === ensembleMemberFileName);
-  return { snapshots, logs, tempFiles, shutdownFiles, hasMemberFile, hasNewLogDir: logListing.isNew };
+  const hasHistoryFile = snapshotEntries.some(({ name }) => name === historyFileName);
+  return { snapshots, logs, tempFiles, shutdownFiles, hasHistoryFile, hasNewLogDir: logListing.isNew };
 }
 
 async function listOrCreateDir(

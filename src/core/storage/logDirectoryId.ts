@@ -8,6 +8,7 @@ import {
   expectedDirectoryIdFileName,
   newestLogFileName,
   parseLogName,
+  parseSnapshotName,
 } from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 import { isInNewestLog, readShutdown, type Shutdown } from "./finalSnapshot.ts";
@@ -29,6 +30,9 @@ import {
   type MarkerWrite,
   type ShutdownFacts,
 } from "./logTrust.ts";
+
+/** Replaces the record of a deleted log, whose name a new log could take before the data is complete. */
+const lostLogRecord = "lost";
 
 /** Makes the next start distrust the log directory, whatever its ID. */
 export async function markLogsLost(fileSystem: FileSystem, { snapshots }: StorageDirs): Promise<void> {
@@ -54,6 +58,16 @@ export async function readBackupFacts(fileSystem: FileSystem, dirs: StorageDirs)
 }
 
 /**
+ * Returns whether a standalone server has written these snapshots beside a log directory. A restored backup
+ * without logs has one snapshot, which is not the empty first one.
+ */
+function hasSnapshotsOfServer(names: readonly string[]): boolean {
+  const zxids = names.flatMap((name) => parseSnapshotName(name)?.zxid ?? []);
+  const hasLogs = names.some((name) => parseLogName(name) !== null);
+  return !hasLogs && (zxids.length > 1 || zxids[0] === 0n);
+}
+
+/**
  * Detects when a server has lost its dataLogDir but kept its dataDir. It has then lost acknowledged writes.
  * A member must vote as if it had no data until it has synced, and a standalone server must not start.
  *
@@ -62,7 +76,8 @@ export async function readBackupFacts(fileSystem: FileSystem, dirs: StorageDirs)
  * directory, the old volume's ID no longer matches.
  *
  * Operators move logs without the ID, and delete it with other old files. dataDir therefore also records the
- * name of the newest log, which identifies a directory that has no ID.
+ * name of the newest log, which identifies a directory that has no ID. In any layout, that record also
+ * reveals logs that were deleted while the server was not running.
  *
  * Recovery calls `findFiles`, `findShutdown` and `onRecovered` in that order. Each adds facts, and makes the
  * writes that `decideLogTrust` returns for them.
@@ -75,6 +90,7 @@ export class LogDirectory {
   readonly #random: () => number;
   /** The log directory's ID, as read during the last recovery. Null if the directory does not need an ID. */
   #id: string | null = null;
+  /** Whether no transaction is missing. */
   #isComplete = false;
   /** The content of `newestLog` once `#pendingWrite` has completed. */
   #newestLog: string | null = null;
@@ -91,7 +107,7 @@ export class LogDirectory {
 
   /** Whether this is a separate log directory, and no transaction is missing. */
   get isComplete(): boolean {
-    return this.#isComplete;
+    return this.#isComplete && this.#id !== null;
   }
 
   /** The verdict on what the last recovery has read. Its writes have been made. */
@@ -113,22 +129,29 @@ export class LogDirectory {
     await this.#pendingWrite;
     this.#facts = noFacts;
     this.#verdict = decideLogTrust(noFacts);
-    const files = await findDataFiles(this.#disk, this.#dirs, datadirAutocreate, async () => {
-      // On a standalone server, an epoch file can be part of a restored backup.
-      if (isMember) await this.#addFacts({ wasDirectoryMissing: true, expectedId: await readExpectedId() });
+    const files = await findDataFiles(this.#disk, this.#dirs, datadirAutocreate, async (names) => {
+      if (isMember ? names.includes("currentEpoch") : hasSnapshotsOfServer(names))
+        await this.#addFacts({ wasDirectoryMissing: true, expectedId: await readExpectedId() });
     });
     // The facts describe the disk before the writes.
     const expectedId = this.#verdict.writes.includes("expectUnknownId") ? null : await readExpectedId();
     const hasSynced = await (isMember ? this.#hasEpoch(fileSystem) : this.#canHaveLogged(fileSystem, files));
+    this.#newestLog = await readRecordedLog(fileSystem, snapshots);
+    const recordedZxid = parseLogName(this.#newestLog ?? "") ?? -1n;
+    const dataFiles = [...files.snapshots, ...files.logs];
     await this.#addFacts({
       expectedId,
       hasSynced,
-      hasDataFiles: files.snapshots.length + files.logs.length > 0,
+      hasDataFiles: dataFiles.length > 0,
+      isNewestLogMissing:
+        this.#newestLog === lostLogRecord || dataFiles.every(({ zxid }) => zxid < recordedZxid),
     });
-    if (expectedId === null && logs === snapshots) return files;
+    if (expectedId === null && logs === snapshots) {
+      this.#isComplete = !this.#verdict.hasLostLogs;
+      return files;
+    }
 
     const trustedId = this.#isComplete ? this.#id : null;
-    this.#newestLog = await readRecordedLog(fileSystem, snapshots);
     this.#id = await readTextFile(fileSystem, logs, directoryIdFileName);
     const newestLog = files.logs.at(-1)?.name ?? null;
     // A standalone ZooKeeper can have added logs. Its zxids are consecutive, so the replay detects a gap.
@@ -171,7 +194,7 @@ export class LogDirectory {
   /** Completes the verdict with the zxid that the data reaches. Call this only if there was a shutdown. */
   async onRecovered(recoveredZxid: bigint): Promise<void> {
     await this.#addShutdownFacts({ recoveredZxid });
-    if (this.#verdict.endsAtShutdown) this.#isComplete = this.#id !== null;
+    this.#isComplete ||= this.#verdict.endsAtShutdown;
   }
 
   #addShutdownFacts(facts: Partial<ShutdownFacts>): Promise<void> {
@@ -221,6 +244,7 @@ export class LogDirectory {
    * returns.
    */
   async checkNotReplaced(): Promise<void> {
+    if (!this.#isComplete && this.#facts.isNewestLogMissing) await this.#replaceRecord(lostLogRecord);
     if (this.#id === null) return;
     const path = `${this.#dirs.logs}/${directoryIdFileName}`;
     const id = await readExistingTextFile(this.#disk, path).catch(() => null);
@@ -235,9 +259,28 @@ export class LogDirectory {
     if (this.#isComplete) this.#recordNewestLog(name);
   }
 
+  /** Call this before removing the logs that start after `zxid`, so that a restart does not miss them. */
+  async beforeRemovingLogs(zxid: bigint): Promise<void> {
+    if (!this.#isComplete || (parseLogName(this.#newestLog ?? "") ?? -1n) <= zxid) return;
+    const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
+    await this.#replaceRecord((await this.#findNewestLog(fileSystem, zxid)) ?? "none");
+  }
+
+  /** Unlike `#recordNewestLog`, waits for the write, and rejects if it fails. */
+  async #replaceRecord(record: string): Promise<void> {
+    if (record === this.#newestLog) return;
+    this.#newestLog = record;
+    const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
+    const write = this.#pendingWrite.then(() =>
+      replaceTextFile(fileSystem, this.#dirs.snapshots, newestLogFileName, record),
+    );
+    this.#pendingWrite = write.catch(() => undefined);
+    await write;
+  }
+
   /** Gives the directory a new ID if its ID was deleted at runtime, but its newest log was not. */
   async restoreId(): Promise<void> {
-    if (!this.#isComplete) return;
+    if (!this.isComplete) return;
     const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
     if ((await readTextFile(fileSystem, this.#dirs.logs, directoryIdFileName)) !== null) return;
     const record = this.#newestLog;
@@ -253,8 +296,19 @@ export class LogDirectory {
    * @param needsNoLogs Whether a snapshot holds the whole history, so that the directory may be empty.
    */
   async markComplete(needsNoLogs = false): Promise<void> {
-    if (this.#id === null) return;
     const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
+    if (this.#id !== null) await this.#expectDirectory(fileSystem, needsNoLogs);
+    this.#isComplete = true;
+    const record = this.#newestLog;
+    const newestLog = (await this.#findNewestLog(fileSystem)) ?? "none";
+    // A log that was created during the listing has already been recorded.
+    if (this.#newestLog !== record) return;
+    const isStale = record === lostLogRecord || isRecordedLogMissing(record ?? "", [newestLog]);
+    if (isStale) await this.#replaceRecord(newestLog);
+    else this.#recordNewestLog(newestLog);
+  }
+
+  async #expectDirectory(fileSystem: FileSystem, needsNoLogs: boolean): Promise<void> {
     const { logs } = this.#dirs;
     const hasId = async (): Promise<boolean> =>
       (await readTextFile(fileSystem, logs, directoryIdFileName)) === this.#id;
@@ -267,11 +321,6 @@ export class LogDirectory {
       if (!(await hasId())) throw this.#createReplacedError();
     }
     await this.#expectId(fileSystem);
-    this.#isComplete = true;
-    const record = this.#newestLog;
-    const newestLog = await this.#findNewestLog(fileSystem);
-    // A log that was created during the listing has already been recorded.
-    if (this.#newestLog === record) this.#recordNewestLog(newestLog ?? "none");
   }
 
   #createReplacedError(): ZabraError {
@@ -283,11 +332,11 @@ export class LogDirectory {
     );
   }
 
-  async #findNewestLog(fileSystem: FileSystem): Promise<string | undefined> {
+  async #findNewestLog(fileSystem: FileSystem, maxZxid?: bigint): Promise<string | undefined> {
     let newestLog: LogFile | undefined;
     for (const { name } of await listExistingDir(fileSystem, this.#dirs.logs)) {
       const zxid = parseLogName(name) ?? -1n;
-      if (zxid > (newestLog?.zxid ?? -1n)) newestLog = { name, zxid };
+      if (zxid > (newestLog?.zxid ?? -1n) && zxid <= (maxZxid ?? zxid)) newestLog = { name, zxid };
     }
     return newestLog?.name;
   }

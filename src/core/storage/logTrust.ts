@@ -11,12 +11,14 @@ export const unknownId = "unknown";
 export interface LogFacts {
   /** The ID that dataDir expects the log directory to have. */
   readonly expectedId: string | null;
-  /** Whether a separate log directory was missing, although dataDir has an epoch. */
+  /** Whether a separate log directory was missing, although dataDir shows that it had existed. */
   readonly wasDirectoryMissing: boolean;
   /** Whether a member has synchronized with a leader, or a standalone server can have logged a write. */
   readonly hasSynced: boolean;
   /** Whether there is any snapshot or log. */
   readonly hasDataFiles: boolean;
+  /** Whether the logs and the snapshots end before the log that dataDir records as the newest. */
+  readonly isNewestLogMissing: boolean;
   /** Null if the logs are in a dataDir that expects no ID. */
   readonly directory: DirectoryFacts | null;
   /** Null unless the member has shut down gracefully, and has not synchronized since. */
@@ -51,6 +53,7 @@ export const noFacts: LogFacts = {
   wasDirectoryMissing: false,
   hasSynced: false,
   hasDataFiles: false,
+  isNewestLogMissing: false,
   directory: null,
   shutdown: null,
 };
@@ -112,7 +115,8 @@ export function decideLogTrust(facts: LogFacts): LogVerdict {
     hasUnexpectedId && shutdown !== null && (shutdown.recoveredZxid ?? shutdown.zxid) < shutdown.zxid;
   if (isTrusted && endsEarly) writes.push("markLost");
   // A replacement does not become the expected directory here, in case the original is only mounted late.
-  const hasLostLogs = isTrusted ? endsEarly : !endsAtShutdown;
+  const hasDeletedLogs = facts.isNewestLogMissing && facts.hasSynced && facts.hasDataFiles;
+  const hasLostLogs = isTrusted && !hasDeletedLogs ? endsEarly : !endsAtShutdown;
   return { hasLostLogs, endsAtShutdown, canBackUp, finalSnapshot, writes };
 }
 

@@ -1,7 +1,8 @@
+import { toHexString } from "../../../protocol/zxidAndHex.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { parseLogName, parseSnapshotName } from "./fileNames.ts";
 import { datasync, hasErrorCode, wrapDiskErrors, writeAt, type FileSystem } from "./fileSystem.ts";
-import { getParentDir, listExistingDir, type StorageDirs } from "./findDataFiles.ts";
+import { findDataFiles, getParentDir, listExistingDir, type StorageDirs } from "./findDataFiles.ts";
 
 const copyChunkBytes = 1 << 20;
 
@@ -43,6 +44,28 @@ export async function replaceCorruptData(
     await fileSystem.syncDirectory(dir);
   }
   return sourceDirs.map(getQuarantineDir);
+}
+
+/**
+ * Copies the newest snapshot and the later logs to a data directory of their own, and returns its path. A
+ * repeated call for the same `lastZxid` completes an interrupted copy. Throws ZabraError on failure.
+ */
+export async function copyCurrentData(
+  disk: FileSystem,
+  dirs: StorageDirs,
+  lastZxid: bigint,
+): Promise<string> {
+  const fileSystem = wrapDiskErrors(disk, "FAILED_DISK");
+  const copyDir = `${getParentDir(dirs.snapshots)}/before-sync-${toHexString(lastZxid)}`;
+  const targetDir = `${copyDir}/version-2`;
+  const { snapshots, logs } = await findDataFiles(fileSystem, dirs, false);
+  const snapshot = snapshots.at(0);
+  const firstLogIndex = logs.findLastIndex(({ zxid }) => zxid <= (snapshot?.zxid ?? 0n) + 1n);
+  for (const dir of [copyDir, targetDir]) await fileSystem.makeDirectory(dir);
+  if (snapshot !== undefined) await copyFile(fileSystem, dirs.snapshots, targetDir, snapshot.name);
+  for (const { name } of logs.slice(Math.max(0, firstLogIndex)))
+    await copyFile(fileSystem, dirs.logs, targetDir, name);
+  return copyDir;
 }
 
 async function listNewestFirst(fileSystem: FileSystem, dir: string): Promise<string[]> {

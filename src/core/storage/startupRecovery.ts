@@ -4,7 +4,7 @@ import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
 import { formatRestoreHint, SnapshotError } from "./errors.ts";
-import { ensembleMemberFileName, expectedDirectoryIdFileName, shutdownRecordFileName } from "./fileNames.ts";
+import { expectedDirectoryIdFileName, historyFileName, shutdownRecordFileName } from "./fileNames.ts";
 import {
   datasync,
   getFileSize,
@@ -22,6 +22,7 @@ import {
   type StorageDirs,
   type StorageFiles,
 } from "./findDataFiles.ts";
+import { readHistoryRecord } from "./historyFile.ts";
 import { LogDirectory } from "./logDirectoryId.ts";
 import { describeLogEnd } from "./logFormat.ts";
 import {
@@ -39,7 +40,11 @@ import type { RecoveryListener, RecoveryOptions, SnapshotSink, TxnSink } from ".
 /** Replay progress is logged for logs larger than this many bytes. */
 const largeLogBytes = 64 * 1024 * 1024;
 
+type LogRemover = (log: LogFile) => Promise<void>;
+
 interface ReplayOptions {
+  /** Replaces the plain removal of a log that has no transactions. */
+  readonly removeLog?: LogRemover;
   readonly maxJuteLength: number;
   /** True for an ensemble member, which can fetch its data from a leader. */
   readonly canSyncFromLeader?: boolean;
@@ -52,7 +57,11 @@ interface ReplayOptions {
 export async function replayLogs(
   fileSystem: FileSystem,
   dirs: StorageDirs,
-  { maxJuteLength, canSyncFromLeader = false }: ReplayOptions,
+  {
+    maxJuteLength,
+    canSyncFromLeader = false,
+    removeLog = ({ name }) => fileSystem.remove(`${dirs.logs}/${name}`),
+  }: ReplayOptions,
   logs: readonly LogFile[],
   loadedZxid: bigint | null,
   sink: TxnSink,
@@ -67,7 +76,7 @@ export async function replayLogs(
   const orderChecker = new ZxidOrderChecker(snapshotZxid, listener.warn.bind(listener));
   const paths = allPaths.slice(firstIndex);
   const lastWrittenIndex = await findLastWrittenLog(fileSystem, paths, maxJuteLength);
-  const unusedLogPaths: string[] = [];
+  const unusedLogs: LogFile[] = [];
   let isAfterTornLog = false;
   let txnBytes = 0;
   const replayedLogs: LogFile[] = [];
@@ -113,19 +122,19 @@ export async function replayLogs(
       await file.close();
     }
     if (orderChecker.count > previousTxnCount) replayedLogs.push(log);
-    if (isNewestLog && isLogUnwritten(scan)) await fileSystem.remove(path);
+    if (isNewestLog && isLogUnwritten(scan)) await removeLog(log);
     else if (i >= lastWrittenIndex && scan.recordCount === 0 && log.zxid !== orderChecker.lastZxid + 1n)
-      unusedLogPaths.push(path);
+      unusedLogs.push(log);
   }
   // Later transactions could go to a log that sorts before these logs, which a purge would consider obsolete.
-  for (const path of unusedLogPaths) {
+  for (const log of unusedLogs) {
     listener.warn(
-      `log ${path} has no transactions, and its name does not follow the last transaction, ` +
+      `log ${dirs.logs}/${log.name} has no transactions, and its name does not follow the last transaction, ` +
         `${formatHex(orderChecker.lastZxid)}, so startup removes it. A crash can leave such a log, but so ` +
         "can a previous log that was truncated or deleted",
       { code: "UNUSED_LOG" },
     );
-    await fileSystem.remove(path);
+    await removeLog(log);
   }
   orderChecker.reportIgnoredTxns();
   return { lastZxid: orderChecker.lastZxid, txnCount: orderChecker.count, txnBytes, replayedLogs };
@@ -236,9 +245,13 @@ export async function recover(
     ? findDataFiles(disk, dirs, options.datadirAutocreate)
     : logDirectory.findFiles(options.datadirAutocreate, isMember));
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
-  if (!isMember && !ignoresMarkerFiles) await checkNotMemberData(fileSystem, dirs, files);
+  if (files.hasHistoryFile && !ignoresMarkerFiles) await checkHistoryFile(fileSystem, dirs, files, isMember);
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
-  const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
+  const removeLog: LogRemover = async ({ name, zxid }) => {
+    await logDirectory.beforeRemovingLogs(zxid - 1n);
+    await fileSystem.remove(`${dirs.logs}/${name}`);
+  };
+  const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, removeLog, listener);
   const fileCount = files.snapshots.length + logs.length;
   // Without a new epoch, nothing shows whether another server has continued or replaced the data since the
   // shutdown. A standalone server therefore does not rely on the record.
@@ -305,7 +318,7 @@ export async function recover(
   const replayResult = await replayLogs(
     fileSystem,
     dirs,
-    options,
+    { ...options, removeLog },
     logs,
     loadedZxid,
     newerSnapshots.length === 0 ? txnSink : fallbackSink,
@@ -332,19 +345,23 @@ export async function recover(
 }
 
 /**
- * Throws if the data was last served with other voters. Their leader would later discard whatever a
- * standalone server adds.
+ * Removes the identity of data that is gone. Throws if a standalone server finds data that was last served
+ * with other voters, because they would never see its writes.
  *
  * DIFFERS: ZooKeeper starts, and acknowledges writes on its own.
  */
-async function checkNotMemberData(
+async function checkHistoryFile(
   fileSystem: FileSystem,
   dirs: StorageDirs,
-  { snapshots, logs, hasMemberFile }: StorageFiles,
+  { snapshots, logs }: StorageFiles,
+  isMember: boolean,
 ): Promise<void> {
-  if (!hasMemberFile) return;
-  const file = `${dirs.snapshots}/${ensembleMemberFileName}`;
-  if (snapshots.length + logs.length === 0) return fileSystem.remove(file);
+  const file = `${dirs.snapshots}/${historyFileName}`;
+  if (snapshots.length + logs.length === 0) {
+    await fileSystem.remove(file);
+    return fileSystem.syncDirectory(dirs.snapshots);
+  }
+  if (isMember || !(await readHistoryRecord(fileSystem, dirs.snapshots)).hasOtherVoters) return;
   throw new ZabraError(
     `the data in ${dirs.snapshots} has been served by a member of an ensemble, but this server is ` +
       "configured to run standalone, so the other members would never see its writes",
@@ -357,9 +374,9 @@ async function checkNotMemberData(
 /** DIFFERS: ZooKeeper serves the last snapshot. */
 function createMissingLogsError(dirs: StorageDirs, lastZxid: bigint): ZabraError {
   return new ZabraError(
-    `${dirs.logs} is not the log directory that this server last wrote to, so the writes after ` +
+    `${dirs.logs} lacks the logs that this server last wrote, so the writes after ` +
       `${formatHex(lastZxid)} may be missing`,
-    "mount the log volume, or correct dataLogDir. If the server last ran without that volume, unmount the " +
+    "mount the log volume, correct dataLogDir, or put the logs back. If the server last ran without that volume, unmount the " +
       `volume instead. To start without those writes, create the file ${getParentDir(dirs.snapshots)}/initialize`,
     { code: "MISSING_LOGS" },
   );
@@ -430,6 +447,7 @@ async function removeEmptyNewestLog(
   fileSystem: FileSystem,
   dirs: StorageDirs,
   logs: readonly LogFile[],
+  removeLog: LogRemover,
   listener: RecoveryListener,
 ): Promise<LogFile[]> {
   const remainingLogs = [...logs];
@@ -442,7 +460,7 @@ async function removeEmptyNewestLog(
       code: "TORN_LOG",
       dryRunReason: `the server removes the empty log ${dirs.logs}/${newestLog.name} at startup`,
     });
-    await fileSystem.remove(`${dirs.logs}/${newestLog.name}`);
+    await removeLog(newestLog);
     await fileSystem.syncDirectory(dirs.logs);
     remainingLogs.pop();
   }
@@ -479,7 +497,7 @@ function warnIfLogsLost(
     `the log directory ${dirs.logs} ${state}, although a snapshot exists at ${formatHex(loadedZxid)}`;
   const reason = hasNewLogDir
     ? describeMissingDir("was missing and has been created")
-    : `${dirs.logs} is not the log directory that this server last wrote to, and the loaded snapshot ` +
+    : `${dirs.logs} lacks the logs that this server last wrote, and the loaded snapshot ` +
       `ends at ${formatHex(loadedZxid)}`;
   const dryRunReason = hasNewLogDir ? describeMissingDir("is missing") : reason;
   const memberAdvice =

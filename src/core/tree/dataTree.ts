@@ -36,6 +36,8 @@ import {
   type StatBlock,
 } from "./znode/statLayout.ts";
 
+const initialPaths = ["", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"];
+
 /** Settings that control how ephemeralOwner values are interpreted and whether digests are enabled. */
 export interface TreeOptions extends OwnerOptions {
   readonly digestEnabled: boolean;
@@ -234,6 +236,32 @@ export class TreeReader {
         znodes.push({ path: names.getPath(slot) || "/", counter });
     }
     return znodes;
+  }
+
+  /** Whether a client has ever stored something here. A deleted znode leaves its zxid in its parent. */
+  get hasClientData(): boolean {
+    const isChanged = (ref: NodeRef): boolean =>
+      ref !== noNode && (this.getPzxid(ref) > 0n || this.getMzxid(ref) > 0n);
+    return (
+      this.nodes.size > initialPaths.length || ["", "/zookeeper"].some((path) => isChanged(this.find(path)))
+    );
+  }
+
+  /** Returns the paths of up to `maxCount` znodes that clients have created, mostly the oldest ones. */
+  listEarlyZnodes(maxCount: number): string[] {
+    const { names, slotCount } = this.nodes;
+    const paths = [];
+    for (let slot = 0; slot < slotCount && paths.length < maxCount; slot++)
+      if (names.isUsed(slot) && this.getStatLong(slot, StatOffset.czxid) > 0n)
+        paths.push(names.getPath(slot));
+    return paths;
+  }
+
+  /** Returns a text that names the transaction that created a znode, or null if the znode does not exist. */
+  describeCreation(path: string): string | null {
+    const ref = this.find(path);
+    if (ref === noNode) return null;
+    return `${this.getStatLong(ref, StatOffset.czxid)} ${this.getStatLong(ref, StatOffset.ctime)}`;
   }
 
   /** See `scanSizes`. */
@@ -473,7 +501,7 @@ export class DataTree extends TreeReader {
   reset(): void {
     this.clear();
     const emptyBytes = new Uint8Array(0);
-    for (const path of ["", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"]) {
+    for (const path of initialPaths) {
       const parent = path === "" ? noNode : this.nodes.find(path, path.lastIndexOf("/"));
       const slot = this.nodes.add(path, parent, emptyBytes, openAclId);
       this.nodes

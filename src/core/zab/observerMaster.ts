@@ -1,4 +1,5 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
+import type { HistoryId } from "../../../protocol/records/election.ts";
 import { encodePingData } from "../../../protocol/records/extensions.ts";
 import {
   InformAndActivate,
@@ -91,6 +92,8 @@ export const maxPendingRevalidations = 1_000_000;
 interface ObserverMasterOptions extends LearnerMasterOptions {
   /** The epoch of the leader that this server follows. */
   readonly epoch: number;
+  /** The identity that the leader has announced, if any. */
+  readonly history?: HistoryId | null;
 }
 
 /** The follower that hosts the observer master. Implementations must not call back synchronously. */
@@ -268,7 +271,7 @@ export class ObserverMaster {
     if (packet.type !== PacketType.OBSERVERINFO)
       return this.#rejectUnexpectedPacket(learner, packet.type, PacketType.OBSERVERINFO);
     if (this.learners.register(learner, packet, this.#follower.getCommittedConfig()) === null) return;
-    this.#syncer.sendLeaderInfo(learner, this.#options.epoch);
+    this.#syncer.sendLeaderInfo(learner, this.#options.epoch, this.#options.history ?? null);
   }
 
   #handleBroadcastPacket(learner: LearnerHandler, packet: QuorumPacket): void {

@@ -1,3 +1,4 @@
+import type { HistoryId } from "../../../protocol/records/election.ts";
 import type { MoveCount, MoveReport, MoveSummary } from "../../../protocol/records/extensions.ts";
 import type { PeerLogCode } from "../logMessage.ts";
 import type { LeaderRole, LearnerRole } from "../requests/serverRole.ts";
@@ -77,6 +78,9 @@ export interface RoleListener {
   report(level: "info" | "warn" | "error", message: string, code?: PeerLogCode): void;
 }
 
+/** Whether a learner may synchronize with a leader in any way, only by a snapshot, or not at all. */
+export type LeaderAdmission = "sync" | "snapshot" | "reject";
+
 /** `hasKeptTree` is true if the data files were not loaded again. */
 export type TruncateCallback = (isTruncated: boolean, hasKeptTree?: boolean) => void;
 
@@ -85,6 +89,8 @@ export type TruncateCallback = (isTruncated: boolean, hasKeptTree?: boolean) => 
  * time. `done` is called asynchronously, once the result is on disk.
  */
 export interface SyncHistory {
+  /** Checks the identity in LEADERINFO, which is null if the leader has sent none. Completes at once. */
+  admitLeader?(history: HistoryId | null, epoch: number): LeaderAdmission;
   writeEpoch(kind: EpochKind, epoch: number, done: () => void): void;
   /** Applies the rest of the log to the tree, because the leader has all of it. This completes at once. */
   applyDeferredTxns(): void;

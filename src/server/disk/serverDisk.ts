@@ -281,6 +281,13 @@ export class ServerDisk implements StorageListener {
     this.#measuredMs = monotonicMs();
   }
 
+  /** See `identifyStandaloneData`. */
+  async identifyStandaloneData({ tree, lastZxid }: LoadedData): Promise<void> {
+    const dir = `${this.#config.dataDir}/version-2`;
+    const data = { lastZxid, hasClientData: tree.hasClientData };
+    await this.#diskBackend?.identifyStandaloneData(this.#diskBackend.fileSystem, dir, data, Math.random);
+  }
+
   /** Writes a snapshot of a standalone server whose logs have disappeared. */
   async saveStandaloneTree(): Promise<void> {
     const { core } = this.#stateMachines;

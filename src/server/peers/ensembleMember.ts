@@ -27,7 +27,6 @@ import { ElectionConnections, type ElectionConnectionsListener } from "./electio
 import type { ElectionFailure } from "./electionDialer.ts";
 import { LeaderConnection } from "./leaderSocket.ts";
 import type { MemberDeps, MemberInput, MemberOptions, UnlistedObserver } from "./memberDeps.ts";
-import { MemberFile } from "./memberFile.ts";
 import { getMaxLearnerQueueBytes, LearnerAcceptor } from "./quorumPortListener.ts";
 import { RestoreForwarder } from "./restoreForwarder.ts";
 import type { DialTarget, PeerTransport } from "./transport.ts";
@@ -73,8 +72,6 @@ export class EnsembleMember
   readonly #leaderConnection: LeaderConnection;
   readonly #learnerAcceptor: LearnerAcceptor;
   readonly #restoreForwarder: RestoreForwarder;
-  /** Null for an unlisted observer, whose copy of the data no leader relies on. */
-  readonly #memberFile: MemberFile | null;
   #isStopped = false;
 
   constructor(options: MemberOptions, data: PeerData, disk: MemberDisk, deps: MemberDeps) {
@@ -110,10 +107,6 @@ export class EnsembleMember
       this.#restoreForwarder,
     );
     this.addresses = ensemble.addresses;
-    this.#memberFile =
-      options.unlistedObserver === undefined
-        ? new MemberFile(disk.fileSystem, options.dir, ensemble.sid, deps.log)
-        : null;
     const configFiles = createConfigFiles(options, deps, () => this.peer.leader?.suspendLeaderTimeout());
     const peerDeps = {
       disk: this.#disk,
@@ -121,13 +114,7 @@ export class EnsembleMember
       master: options.unlistedObserver?.wrapLink(this.#leaderConnection) ?? this.#leaderConnection,
       learners: this.#learnerAcceptor,
       clientListener: this,
-      configFiles: {
-        ...configFiles,
-        saveCommitted: (config: QuorumConfig, supersedesProposed: boolean) => {
-          configFiles.saveCommitted(config, supersedesProposed);
-          if (this.peer.hasRole) this.#memberFile?.update(config);
-        },
-      },
+      configFiles,
       report: this.report.bind(this),
     };
     this.peer = new QuorumPeer(createPeerOptions(options), data, peerDeps, deps.clock, Math.random);
@@ -176,7 +163,6 @@ export class EnsembleMember
     await this.#electionConnections.close();
     this.#options.transport.close();
     await this.#disk.drained;
-    await this.#memberFile?.drained;
   }
 
   handleInput(callback: () => void): void {
@@ -250,8 +236,7 @@ export class EnsembleMember
   // ---- roles -------------------------------------------------------------------------------------------
 
   startServing(...[role, mode]: Parameters<ClientListenerControl["startServing"]>): ZooKeeperServer {
-    const { currentEpoch, currentVote, config } = this.peer;
-    if (role.kind !== "readOnly") this.#memberFile?.update(config);
+    const { currentEpoch, currentVote } = this.peer;
     this.#deps.electionHistory.recordRole(
       mode,
       currentEpoch,

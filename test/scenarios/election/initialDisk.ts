@@ -4,7 +4,12 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import { txnDigestVersion } from "../../../protocol/records/txn.ts";
 import { encodeTxn } from "../../../protocol/records/txnCodec.ts";
 import { formatHex, getCounter, getEpoch, makeZxid } from "../../../protocol/zxidAndHex.ts";
-import { expectedDirectoryIdFileName, formatLogName } from "../../../src/core/storage/fileNames.ts";
+import {
+  expectedDirectoryIdFileName,
+  formatLogName,
+  historyFileName,
+} from "../../../src/core/storage/fileNames.ts";
+import { formatHistoryRecord } from "../../../src/core/storage/historyFile.ts";
 import { endOfRecordMarker, logHeaderBytes, writeLogHeader } from "../../../src/core/storage/logFormat.ts";
 import { writeSnapshot } from "../../../src/core/storage/snapshotWriter.ts";
 import { DataTree } from "../../../src/core/tree/dataTree.ts";
@@ -32,6 +37,14 @@ export async function createDisk(fields: Fields): Promise<SimulatedDisk> {
   putText(`${dataDir}/currentEpoch`, currentEpoch);
   putText(`${dataDir}/acceptedEpoch`, fields.get("accepted") ?? currentEpoch);
   if (!fields.has("uncommitted")) putText(`${dataDir}/committedZxid`, `${formatHex(zxid)}\n`);
+  if (fields.has("history")) {
+    const baseZxid = parseZxid(fields.get("base") ?? "0:0");
+    const history = { id: BigInt(fields.get("history") ?? 0), baseZxid, firstEpoch: getEpoch(baseZxid) + 1 };
+    const epoch = Number(fields.get("history-epoch") ?? currentEpoch);
+    const record = { history, epoch, isCommitted: !fields.has("uncommitted-history"), hasOtherVoters: true };
+    putText(`${dataDir}/${historyFileName}`, formatHistoryRecord(record));
+  }
+  if (fields.has("deleted-log")) putText(`${dataDir}/newestLog`, formatLogName(zxid + 1n));
   const hasLostLogs = fields.has("lost-logs");
   const sessions = new Map(fields.has("session") ? [[1n, Number(fields.get("session"))]] : []);
   const source = emptyTree.createSnapshot(hasLostLogs ? zxid : 0n, sessions);

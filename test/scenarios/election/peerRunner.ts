@@ -23,7 +23,15 @@ const topicsBySuffix = new Map<string, readonly Topic[]>([
   ["discovery", ["state", "log", "discovery"]],
 ]);
 const diskFields = ["zxid", "epoch", "accepted", "session", "initialize", "uncommitted"];
-const damageFields = ["digest-mismatch", "lost-logs", "corrupt", "just-repaired", "no-database"];
+const historyFields = ["history", "base", "history-epoch", "uncommitted-history"];
+const damageFields = [
+  "digest-mismatch",
+  "lost-logs",
+  "deleted-log",
+  "corrupt",
+  "just-repaired",
+  "no-database",
+];
 const settingFields = [
   "members",
   "proposed",
@@ -59,6 +67,7 @@ export class PeerRunner {
   readonly #servers = new Map<bigint, Server>();
   readonly #processes = new Map<bigint, RecordedProcess>();
   readonly #failures: string[] = [];
+  readonly #historyIds: bigint[] = [];
   #config = parseMembers("1,2,3");
   #oracleSid: bigint | null = null;
   /** Collects the votes that arrive while servers are starting. Null at any other time. */
@@ -97,6 +106,8 @@ export class PeerRunner {
         return this.#removeMember(target);
       case "run":
         return this.#advance(Number(target));
+      case "histories":
+        return this.#printHistories();
       case "status":
         return this.#printStatus();
       default:
@@ -182,7 +193,7 @@ export class PeerRunner {
   }
 
   async #defineServers(sids: readonly bigint[], args: readonly string[]): Promise<void> {
-    const fields = parseFields(args, [...diskFields, ...damageFields, ...settingFields]);
+    const fields = parseFields(args, [...diskFields, ...historyFields, ...damageFields, ...settingFields]);
     const [members, proposed] = [fields.get("members"), fields.get("proposed")];
     for (const sid of sids) {
       const configs = new SimulatedConfigFiles(members === undefined ? this.#config : parseMembers(members));
@@ -290,6 +301,16 @@ export class PeerRunner {
   #printStatus(): void {
     const processes = [...this.#processes.values()].toSorted((a, b) => Number(a.sid - b.sid));
     for (const { sid, status } of processes) this.#transcript.add("state", sid, status);
+  }
+
+  /** Prints each identity as a letter, and the number of znodes that clients have created. */
+  #printHistories(): void {
+    for (const { sid, data } of [...this.#processes.values()].toSorted((a, b) => Number(a.sid - b.sid))) {
+      const id = data?.historyRecord.history?.id;
+      if (id !== undefined && !this.#historyIds.includes(id)) this.#historyIds.push(id);
+      const name = id === undefined ? "no identity" : `history ${"ABCDEF"[this.#historyIds.indexOf(id)]}`;
+      this.#transcript.add("state", sid, `has ${name} and ${data?.tree.listEarlyZnodes(100).length} znodes`);
+    }
   }
 
   /** Unlike a killed process, a crashed machine loses its packets in flight. */

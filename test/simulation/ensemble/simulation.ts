@@ -6,6 +6,7 @@ import { ClientSession, type ClientDeps } from "./clients/clientSession.ts";
 import { OperatorClient } from "./clients/operatorClient.ts";
 import { SimulatedClient } from "./clients/simulatedClient.ts";
 import { ClientTransport } from "./clients/transport.ts";
+import { AccidentExercise } from "./accidentExercise.ts";
 import { Cluster, createInitialConfig } from "./cluster.ts";
 import { applyConstants, maxZxidCounterKey, syncQueueKey } from "./constants.ts";
 import { planFailoverSeries, seriesViolationPrefix } from "./failoverSeries.ts";
@@ -255,6 +256,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   async run(): Promise<SimulationResult> {
     const startMs = this.time.nowMs;
     if (this.#options.recurringFaults !== "only") await this.#runFailoverSeries();
+    await this.#exerciseAccident();
     applyConstants(this.settings.constants);
     const { seed, faultKinds = [], lastRelease = null, recurringFaults } = this.#options;
     const recurring = recurringFaults === "only" ? new RecurringFaults(seed, this.#cluster, this) : null;
@@ -338,6 +340,18 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     await this.#runUntil(isServed, this.#recoveryTimeoutMs + 7 * this.settings.server.maxSessionTimeoutMs);
     const names = Array.from(sessions, ({ name }) => name).join(", ");
     if (!isServed()) this.reportDataLoss(`clients [${names}] were not served after the fault`);
+  }
+
+  async #exerciseAccident(): Promise<void> {
+    const { seed, faultKinds = [], recurringFaults } = this.#options;
+    if (faultKinds.length > 0 || recurringFaults === "only") return;
+    const exercise = new AccidentExercise(seed);
+    this.recordCase(`accident: ${exercise.accident}`);
+    await exercise
+      .run()
+      .catch((error: unknown) =>
+        this.reportViolation(`after the accident "${exercise.accident}": ${String(error)}`),
+      );
   }
 
   async #exerciseStorage(): Promise<void> {

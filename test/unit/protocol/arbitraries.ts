@@ -131,6 +131,12 @@ const voteFields = {
 };
 const notificationArbitrary: fc.Arbitrary<election.Notification> = fc.oneof(
   fc.record({ ...voteFields, version: fc.integer({ min: 2, max: 2 ** 31 - 1 }), config: stringArbitrary }),
+  fc.record({
+    ...voteFields,
+    version: fc.constant(2),
+    config: stringArbitrary,
+    history: fc.record({ id: longArbitrary, baseZxid: longArbitrary, firstEpoch: fc.integer() }),
+  }),
   fc.record({ ...voteFields, version: fc.constant(0), config: fc.constant("") }),
 );
 

@@ -612,12 +612,13 @@ export class FastLeaderElection {
   }
 
   /**
-   * Returns whether a LOOKING voter may not know this server's proposal. Voters with the override could
-   * otherwise elect worse data before the next resend, and no guarantee would prevent that.
+   * Returns whether a LOOKING voter may not know this server's proposal. Voters that are empty or have the
+   * override could otherwise elect worse data before the next resend, and no guarantee would prevent that.
    */
   #hasMissedProposal(sid: bigint, vote: ReceivedNotification): boolean {
     if (vote.electionEpoch !== this.#logicalClock) return vote.electionEpoch < this.#logicalClock;
-    if (!vote.hasOverride || this.#voters.get(sid).election.hasHadReply) return false;
+    const canStartAnew = vote.data === "empty" && this.#proposal.zxid > 0n;
+    if (!(vote.hasOverride || canStartAnew) || this.#voters.get(sid).election.hasHadReply) return false;
     return isPreferred(this.#proposal, vote, this.#configs);
   }
 

@@ -1,5 +1,7 @@
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
-import { LeaderInfo, learnerProtocolVersion, PacketType } from "../../../../protocol/records/quorum.ts";
+import type { HistoryId } from "../../../../protocol/records/election.ts";
+import { encodeLeaderInfo } from "../../../../protocol/records/extensions.ts";
+import { learnerProtocolVersion, PacketType } from "../../../../protocol/records/quorum.ts";
 import { formatHex, getCounter, makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { formatMegabytes } from "../../../util/byteSizes.ts";
@@ -162,10 +164,10 @@ export class LearnerSyncer {
     this.#throttler = new LearnerSyncThrottler(options.maxConcurrentSyncs, options.metrics);
   }
 
-  /** Sends the epoch to the learner, which responds with ACKEPOCH. */
-  sendLeaderInfo(learner: LearnerHandler, epoch: number): void {
+  /** Sends the epoch and the identity to the learner, which responds with ACKEPOCH. */
+  sendLeaderInfo(learner: LearnerHandler, epoch: number, history: HistoryId | null): void {
     learner.transitionTo("informed", this.#nowMs());
-    const data = LeaderInfo.encode({ protocolVersion: learnerProtocolVersion });
+    const data = encodeLeaderInfo(learnerProtocolVersion, history);
     this.#learners.send(learner, PacketType.LEADERINFO, makeZxid(epoch, 0), data);
   }
 

@@ -1,5 +1,6 @@
 import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import {
+  decodeLeaderHistory,
   decodeMoveSummary,
   encodeAckEpoch,
   type MoveSummary,
@@ -235,6 +236,8 @@ export class LearnerSync {
   #epoch = 0;
   /** The stored currentEpoch, or 0 if only NEWLEADER may advance it. */
   #currentEpoch: number;
+  /** See `LearnerState.needsSnapshot`. Also true if the leader's history has another identity. */
+  #needsSnapshot: boolean;
   #isBusy = false;
   #isReceivingSnapshot = false;
   #queuedPackets: QuorumPacket[] = [];
@@ -253,6 +256,7 @@ export class LearnerSync {
   constructor(state: LearnerState, history: SyncHistory, listener: LearnerSyncListener) {
     this.#state = state;
     this.#currentEpoch = state.currentEpoch;
+    this.#needsSnapshot = state.needsSnapshot;
     this.#configVersion = state.configVersion;
     this.#history = history;
     this.#listener = listener;
@@ -385,11 +389,14 @@ export class LearnerSync {
     }
   }
 
-  #handleLeaderInfo({ type, zxid }: QuorumPacket): void {
+  #handleLeaderInfo({ type, zxid, data }: QuorumPacket): void {
     if (type !== PacketType.LEADERINFO)
       return this.#fail(`expected LEADERINFO but received ${packetTypeName(type)}`);
     const { acceptedEpoch, currentEpoch, leader, hasAbstained = false } = this.#state;
     this.#epoch = getEpoch(zxid);
+    const admission = this.#history.admitLeader?.(decodeLeaderHistory(data), this.#epoch);
+    if (admission === "reject") return this.#fail("the leader's data belongs to another history");
+    this.#needsSnapshot ||= admission === "snapshot";
     if (this.#epoch < acceptedEpoch)
       return this.#fail(
         `the leader's epoch ${this.#epoch} is older than the accepted epoch ${acceptedEpoch}`,
@@ -412,10 +419,10 @@ export class LearnerSync {
    * server has logged.
    */
   #isAheadOfLeader(): boolean {
-    const { needsSnapshot, isParticipant, isPendingVoter = false } = this.#state;
+    const { isParticipant, isPendingVoter = false } = this.#state;
     const { leader, currentEpoch, lastLoggedZxid: lastZxid } = this.#state;
     const isVoter = isParticipant || isPendingVoter;
-    if (!needsSnapshot || !isVoter || leader.currentEpoch === this.#epoch) return false;
+    if (!this.#needsSnapshot || !isVoter || leader.currentEpoch === this.#epoch) return false;
     return isMoreRecent({ currentEpoch, lastZxid }, leader);
   }
 
@@ -426,16 +433,15 @@ export class LearnerSync {
    */
   #sendAckEpoch(currentEpoch: number): void {
     this.#phase = "awaitingSync";
-    const { needsSnapshot, lastLoggedZxid } = this.#state;
     const moves = this.#listener.retention?.reportMoves(this.#epoch);
     const data =
       moves === undefined ? AckEpoch.encode({ currentEpoch }) : encodeAckEpoch(currentEpoch, moves);
-    this.#send(PacketType.ACKEPOCH, needsSnapshot ? 0n : lastLoggedZxid, data);
+    this.#send(PacketType.ACKEPOCH, this.#needsSnapshot ? 0n : this.#state.lastLoggedZxid, data);
   }
 
   #handleSyncStart({ type, zxid }: QuorumPacket): void {
     this.#phase = "syncing";
-    if (this.#state.needsSnapshot && type !== PacketType.SNAP)
+    if (this.#needsSnapshot && type !== PacketType.SNAP)
       return this.#fail(
         `expected SNAP because the local tree may be corrupt, but received ${packetTypeName(type)}`,
       );

@@ -128,6 +128,8 @@ export class LookingState {
   #nextElectionMs = Number.POSITIVE_INFINITY;
   /** Earliest time at which `waitReason` is logged. Infinity once it has been logged. */
   #waitWarningAtMs = Number.POSITIVE_INFINITY;
+  /** When to log that a member has another history, unless the election has ended. */
+  #conflictWarningAtMs = Number.POSITIVE_INFINITY;
 
   constructor(deps: LookingStateDeps, random: () => number, listener: LookingStateListener) {
     const { options, config, history, io, clock } = deps;
@@ -135,7 +137,10 @@ export class LookingState {
     this.#deps = deps;
     this.#random = random;
     this.#listener = listener;
-    this.voteSender = new VoteSender(tickTimeMs, (sid, vote) => io.network.notify(sid, vote));
+    this.voteSender = new VoteSender(tickTimeMs, (sid, vote) => {
+      const ownHistory = history.guard.history;
+      io.network.notify(sid, ownHistory === null ? vote : { ...vote, history: ownHistory });
+    });
     this.election = new FastLeaderElection(
       deps.voters,
       this.#getElectionState(),
@@ -159,6 +164,7 @@ export class LookingState {
     return Math.min(
       this.election.deadlineMs,
       this.#nextElectionMs,
+      this.#conflictWarningAtMs,
       this.#readOnlyService.nextDueMs,
       this.voteSender.nextDueMs,
     );
@@ -170,6 +176,8 @@ export class LookingState {
    */
   get waitReason(): string | null {
     const { awaitedVoters, conflictingVoters, isCandidacyDeferred } = this.election;
+    const { conflict } = this.#deps.history.guard;
+    if (conflict !== null) return conflict;
     if (conflictingVoters.length > 0)
       return (
         `an election could produce a second leader, because server ${conflictingVoters.join(" and ")} ` +
@@ -233,7 +241,13 @@ export class LookingState {
     this.#readOnlyService.onRoleEnd(server);
   }
 
-  decode(notification: Notification): ReceivedNotification {
+  /** Decodes a notification from `sid`, without its support for another history. */
+  decode(sid: bigint, received: Notification, isMember: boolean): ReceivedNotification {
+    const { history, options, clock } = this.#deps;
+    const isNewConflict = isMember && history.guard.onNotification(sid, received.history);
+    if (isNewConflict && this.election.state === PeerState.LOOKING)
+      this.#conflictWarningAtMs = Math.min(this.#conflictWarningAtMs, clock.monotonicMs + waitWarningDelayMs);
+    const notification = history.guard.filterNotification(sid, received, options.sid);
     return decodeNotification(notification, this.#configCache.parse(notification.config));
   }
 
@@ -251,13 +265,20 @@ export class LookingState {
     if (nowMs >= this.#nextElectionMs) this.startElection();
     this.election.tick(nowMs);
     if (this.#decision === null) this.#readOnlyService.tick(nowMs, this.#deps.commitTracker.isTreeCommitted);
-    if (this.#decision === null && nowMs >= this.#waitWarningAtMs) this.#logWaitReason();
+    if (nowMs >= this.#conflictWarningAtMs) {
+      this.#conflictWarningAtMs = Number.POSITIVE_INFINITY;
+      if (this.#deps.history.guard.conflict !== null) this.#waitWarningAtMs = nowMs;
+    }
+    const isDue = nowMs >= this.#waitWarningAtMs && this.#conflictWarningAtMs === Number.POSITIVE_INFINITY;
+    if (this.#decision === null && isDue) this.#logWaitReason();
   }
 
   #logWaitReason(): void {
     const { waitReason } = this;
     // While another member has a leader, keep the one warning for the time when that leader is gone.
-    const isJoining = this.reportedLeader !== null && this.election.conflictingVoters.length === 0;
+    const hasConflict =
+      this.election.conflictingVoters.length > 0 || this.#deps.history.guard.conflict !== null;
+    const isJoining = this.reportedLeader !== null && !hasConflict;
     if (waitReason === null || isJoining) return;
     this.#waitWarningAtMs = Number.POSITIVE_INFINITY;
     this.#deps.io.report("warn", waitReason);
@@ -281,7 +302,7 @@ export class LookingState {
     const decision = this.#decision;
     if (decision === null) return;
     this.#decision = null;
-    this.#nextElectionMs = this.#waitWarningAtMs = Number.POSITIVE_INFINITY;
+    this.#nextElectionMs = this.#waitWarningAtMs = this.#conflictWarningAtMs = Number.POSITIVE_INFINITY;
     this.#readOnlyService.stop();
     this.#deps.electionMetrics.onElectionEnd(decision.state);
     this.#listener.onElected(decision.state, decision.vote);

@@ -85,6 +85,7 @@ export class ObserverMasterRole {
       {
         sid,
         epoch,
+        history: data.historyRecord.history,
         committedLog: data.committedLog,
         tickTimeMs,
         initLimit,

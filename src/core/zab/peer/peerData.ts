@@ -4,6 +4,7 @@ import type { TreeLoader } from "../../requests/maintenance/treeAndSessionRecove
 import type { SessionTimeouts } from "../../requests/sessions/sessionTracker.ts";
 import type { DropReason, SuspendedClients } from "../../requests/suspendedClients.ts";
 import { createCommittedLogAppender, type CommittedLog } from "../../storage/committedLog.ts";
+import { noHistoryRecord } from "../../storage/historyFile.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { DataLossReason } from "../election/types.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
@@ -49,6 +50,8 @@ export class PeerData {
   loader: TreeLoader;
   /** The corruption found in the logs or snapshots. Null if they are intact or have been repaired. */
   corruption: ZabraError | null = null;
+  /** Which history the data belongs to. Only `HistoryGuard` changes it after startup. */
+  historyRecord = noHistoryRecord;
   /** Timestamps of this peer's previous automatic repairs (`readRepairTimes`). */
   repairTimesMs: readonly number[] = [];
   /**

@@ -10,6 +10,7 @@ import {
   type EpochKind,
 } from "../../storage/epochFiles.ts";
 import type { FileSystem } from "../../storage/fileSystem.ts";
+import { writeHistoryRecord, type HistoryRecord } from "../../storage/historyFile.ts";
 import { readLeaderSnapshot } from "../../storage/snapshotReader.ts";
 import { streamSnapshot } from "../../storage/snapshotWriter.ts";
 import type { HistoryReader } from "../roleInterfaces.ts";
@@ -82,6 +83,7 @@ export class PeerDisk {
   readonly #listener: PeerDiskListener;
   /** Resolves when the last queued operation has completed. */
   #queueTail: Promise<void> = Promise.resolve();
+  #isCopyMissing = false;
 
   constructor(
     options: PeerDiskOptions,
@@ -111,16 +113,37 @@ export class PeerDisk {
     this.#storage.append(zxid, data);
   }
 
-  writeEpoch(kind: EpochKind, epoch: number, done: () => void): void {
+  /** @param record Is on disk before a current epoch is, and shares the wait for an accepted epoch. */
+  writeEpoch(kind: EpochKind, epoch: number, done: () => void, record: HistoryRecord | null = null): void {
     this.#enqueue(async () => {
+      const { dir } = this.#options;
+      const recordWrite = record === null ? null : writeHistoryRecord(this.#fileSystem, dir, record);
       // Mark the log directory as complete here, because currentEpoch is written only after the history from
       // that epoch's leader is on disk.
       if (kind === "current") {
+        await recordWrite;
         await this.#saveTreeIfFilesDeleted();
         await this.#storage.logDirectory.markComplete(!this.#storage.needsLogs);
       }
-      await writeEpoch(this.#fileSystem, this.#options.dir, kind, epoch);
+      const writes = [recordWrite, writeEpoch(this.#fileSystem, dir, kind, epoch)];
+      // Neither write may outlive this operation.
+      for (const result of await Promise.allSettled(writes))
+        if (result.status === "rejected") throw result.reason;
       this.#listener.handleInput(done);
+    });
+  }
+
+  writeHistoryRecord(record: HistoryRecord): void {
+    this.#enqueue(() => writeHistoryRecord(this.#fileSystem, this.#options.dir, record));
+  }
+
+  /** See `copyCurrentData`. If the copy fails, no later operation runs, because it could discard the data. */
+  copyCurrentData(lastZxid: bigint, done: (dir: string) => void): void {
+    this.#enqueue(async () => {
+      this.#isCopyMissing = true;
+      const dir = await this.#storage.copyCurrentData(lastZxid);
+      this.#isCopyMissing = false;
+      this.#listener.handleInput(() => done(dir));
     });
   }
 
@@ -146,15 +169,13 @@ export class PeerDisk {
   }
 
   /**
-   * Persists the committed zxid. A failure is not fatal: it only prevents read-only mode after the next
-   * restart.
+   * Persists the committed zxid. A failure is not fatal: after the next restart, the member only knows
+   * less about its data.
    */
   writeCommittedZxid(zxid: bigint): void {
     this.#enqueue(() =>
       writeCommittedZxid(this.#fileSystem, this.#options.dir, zxid).catch((error: unknown) =>
-        this.#listener.warn(
-          `cannot store the last committed zxid for read-only mode: ${getErrorMessage(error)}`,
-        ),
+        this.#listener.warn(`cannot store the last committed zxid: ${getErrorMessage(error)}`),
       ),
     );
   }
@@ -386,7 +407,7 @@ export class PeerDisk {
 
   #enqueue(operation: () => Promise<void>): void {
     this.#queueTail = this.#queueTail
-      .then(operation)
+      .then(() => (this.#isCopyMissing ? undefined : operation()))
       .catch((error: unknown) => this.#listener.onError(error));
   }
 }

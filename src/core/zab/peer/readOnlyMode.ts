@@ -140,7 +140,7 @@ export class CommitTracker {
   #server: EstablishedServer | null = null;
   #nextCheckMs = Number.POSITIVE_INFINITY;
 
-  /** @param isEnabled Whether read-only mode is enabled. If not, nothing is stored. */
+  /** @param isEnabled Whether read-only mode is enabled. If not, the zxid is stored only at shutdown. */
   constructor(isEnabled: boolean, data: CommitTrackerData, disk: CommittedZxidStore) {
     this.#isEnabled = isEnabled;
     this.#data = data;
@@ -152,13 +152,18 @@ export class CommitTracker {
     return lastZxid === 0n || lastZxid === this.#committedZxid;
   }
 
+  /** A zxid in the tree that is known to be committed, or 0. */
+  get committedZxid(): bigint {
+    const zxid = this.#committedZxid ?? 0n;
+    return zxid <= this.#data.lastZxid ? zxid : 0n;
+  }
+
   get nextDueMs(): number {
     return this.#nextCheckMs;
   }
 
   /** Loads the zxid that a previous run persisted. */
   load(): void {
-    if (!this.#isEnabled) return;
     this.#disk.readCommittedZxid((zxid) => {
       this.#committedZxid ??= zxid;
       this.#persistedZxid ??= zxid;
@@ -170,10 +175,9 @@ export class CommitTracker {
    * transactions are applied.
    */
   onEstablished(server: EstablishedServer, nowMs: number): void {
-    if (!this.#isEnabled) return;
     this.#server = server;
     this.#update();
-    this.#nextCheckMs = nowMs;
+    if (this.#isEnabled) this.#nextCheckMs = nowMs;
   }
 
   tick(nowMs: number): void {
@@ -186,9 +190,9 @@ export class CommitTracker {
   }
 
   /** Persists the committed zxid when this server stops leading, following or observing, or shuts down. */
-  onRoleEnd(): void {
+  onRoleEnd(isShutdown = false): void {
     this.#update();
-    this.#store();
+    if (this.#isEnabled || isShutdown) this.#store();
     this.#server = null;
     this.#nextCheckMs = Number.POSITIVE_INFINITY;
   }

@@ -2,6 +2,7 @@ import type { StartupData } from "../../requests/maintenance/startupData.ts";
 import { checkRepairable, createUnrepairableError, readRepairTimes } from "../../storage/automaticRepair.ts";
 import { loadEpochs } from "../../storage/epochFiles.ts";
 import type { FileSystem } from "../../storage/fileSystem.ts";
+import { noHistoryRecord, readHistoryRecord } from "../../storage/historyFile.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import { PeerData } from "./peerData.ts";
 
@@ -14,7 +15,7 @@ interface PeerStartupOptions {
 }
 
 /**
- * Reads a member's epochs and repair history, and decides how far its data can be trusted. Rejects with
+ * Reads a member's epochs, identity and repairs, and decides how far its data can be trusted. Rejects with
  * ZabraError if the data is corrupt and cannot be repaired automatically.
  */
 export async function loadPeerData(
@@ -30,6 +31,9 @@ export async function loadPeerData(
     : checkRepairable(fileSystem, dir, corruption));
   const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
   data.repairTimesMs = await readRepairTimes(fileSystem, dir);
+  const record = await readHistoryRecord(fileSystem, dir);
+  const { hasOtherVoters } = record;
+  data.historyRecord = epochs.current <= record.epoch ? record : { ...noHistoryRecord, hasOtherVoters };
   data.hasOverride = recovery?.hasOverride ?? false;
   if (recovery?.hasLostLogs === true) data.markLogsLost();
   if (corruption !== null) data.discard(corruption);

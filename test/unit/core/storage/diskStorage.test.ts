@@ -105,6 +105,10 @@ class PaddingSource extends ModelSnapshotSource {
   }
 }
 
+async function listDataFileNames(disk: SimulatedDisk): Promise<string[]> {
+  return (await listFileNames(disk)).filter((name) => !name.startsWith("newestLog"));
+}
+
 describe("DiskStorage with a long snapshot", () => {
   for (const [method, priority] of [
     ["drain", "background"],
@@ -119,7 +123,7 @@ describe("DiskStorage with a long snapshot", () => {
       await storage[method]();
       expect(await snapshot).to.equal(false);
       expect(storage.lastSnapshotZxid).to.equal(0n);
-      expect(await listFileNames(disk)).to.deep.equal(["log.1", "snapshot.0"]);
+      expect(await listDataFileNames(disk)).to.deep.equal(["log.1", "snapshot.0"]);
       expect((await createFixture(disk)).model.lastZxid).to.equal(1n);
     });
 
@@ -247,6 +251,7 @@ describe("DiskStorage", () => {
     await storage.takeSnapshot(new ModelSnapshotSource(model));
     for (const zxid of [1n, 2n, 3n]) append(zxid);
     await storage.close();
+    disk.eraseFile(`${dataDir}/newestLog`);
     disk.shouldIgnoreStatErrors = true;
     disk.faultInjector = ({ name, path }) =>
       name === "stat" && path.endsWith("log.1") ? createDiskError("EIO", path) : null;
@@ -270,7 +275,7 @@ describe("DiskStorage", () => {
     storage.flush();
     expect(await storage.takeSnapshot(new ModelSnapshotSource(model))).to.equal(true);
     await storage.close();
-    expect(await listFileNames(disk)).to.deep.equal(["log.1", "log.7", "snapshot.7"]);
+    expect(await listDataFileNames(disk)).to.deep.equal(["log.1", "log.7", "snapshot.7"]);
   });
 
   for (const limit of [{ snapCount: 10 }, { snapCount: 1000, snapSizeLimitBytes: 400 }])
@@ -350,7 +355,7 @@ describe("DiskStorage", () => {
         await new Promise((resolve) => setImmediate(resolve));
       }
       await storage.close();
-      const logBytes = (await disk.list(dataDir))?.reduce((sum, { size }) => sum + size, 0);
+      const logBytes = disk.getFile(dataDir, "log.1")?.length;
       expect(storage.getSizes().logs).to.equal(logBytes);
     }
   });
@@ -527,6 +532,9 @@ describe("DiskStorage", () => {
         (sum, { name, size }) => sum + (name.startsWith(prefix) ? size : 0),
         0,
       );
+    await storage.drain();
+    await storage.logDirectory.drained;
+    disk.eraseFile(`${dataDir}/newestLog`);
     // A snapshot that overwrites an existing file is counted only once.
     for (let i = 0; i < 2; i++) await storage.takeSnapshot(new ModelSnapshotSource(model));
     expect(storage.getSizes().snapshots).to.equal(await sumFileSizes("snapshot."));

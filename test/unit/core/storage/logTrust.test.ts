@@ -40,6 +40,7 @@ const allFacts = combine<LogFacts>({
   wasDirectoryMissing: booleans,
   hasSynced: booleans,
   hasDataFiles: booleans,
+  isNewestLogMissing: [false],
   directory: [null, ...directories],
   shutdown: [null, ...shutdowns],
 });
@@ -124,6 +125,14 @@ describe("decideLogTrust", () => {
       if (!isDeepStrictEqual(actual, expected)) expect(actual, inspect(facts)).to.deep.equal(expected);
     }
   }).timeout(20_000);
+
+  it("distrusts data that ends before the recorded log, unless it reaches the shutdown", () => {
+    const facts = { ...noFacts, hasSynced: true, hasDataFiles: true, isNewestLogMissing: true };
+    const shutdown = { zxid: shutdownZxid, hasFinalSnapshot: false, recoveredZxid: shutdownZxid };
+    const variants = [{}, { shutdown }, { hasSynced: false }, { hasDataFiles: false }];
+    const verdicts = variants.map((variant) => decideLogTrust({ ...facts, ...variant }).hasLostLogs);
+    expect(verdicts).to.deep.equal([true, false, false, false]);
+  });
 
   it("only appends writes as startup reads more facts", () => {
     for (const facts of allFacts) {

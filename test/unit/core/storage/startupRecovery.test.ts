@@ -372,20 +372,29 @@ describe("data directory handling during recovery", () => {
     });
   });
 
-  it("warns if the log directory is missing although snapshots exist", () =>
+  for (const [title, keptPattern] of [
+    ["several snapshots", /./],
+    ["only snapshot.0", /^snapshot\.0$/],
+  ] as const)
+    it(`does not start standalone with ${title} until the missing log directory is back`, () =>
+      withSplitDirs(async (dataDir, log) => {
+        for (const name of readdirSync(dataDir)) if (!keptPattern.test(name)) rmSync(join(dataDir, name));
+        renameSync(log, `${log}-unmounted`);
+        for (let count = 0; count < 2; count++)
+          expect((await runRecovery(dataDir, log)).error).to.include({ code: "MISSING_LOGS" });
+        rmSync(log, { recursive: true });
+        renameSync(`${log}-unmounted`, log);
+        expect((await runRecovery(dataDir, log)).error).to.equal(null);
+      }));
+
+  it("only warns about a missing log directory beside one snapshot, as in a restored backup", () =>
     withSplitDirs(async (dataDir, log) => {
+      for (const name of readdirSync(dataDir)) if (name !== "snapshot.7a") rmSync(join(dataDir, name));
       const { lastZxid, warnings } = await runRecovery(dataDir, join(log, "../off/version-2"));
       expect(lastZxid).to.equal("0x7a");
       expect(warnings.join()).to.match(
         /off\/version-2 was missing and has been created, although a snapshot exists at 0x7a/,
       );
-    }));
-
-  it("warns about a missing log directory even if the only snapshot is snapshot.0", () =>
-    withSplitDirs(async (dataDir, log) => {
-      for (const name of readdirSync(dataDir)) if (name !== "snapshot.0") rmSync(join(dataDir, name));
-      rmSync(log, { recursive: true });
-      expect((await runRecovery(dataDir, log)).warnings.join()).to.include("was missing");
     }));
 
   it("still warns about a missing log directory if the previous start failed", () =>

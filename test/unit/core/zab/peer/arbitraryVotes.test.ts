@@ -172,6 +172,7 @@ class FuzzedPeer {
       disk: {
         whenIdle: defer,
         probe: defer,
+        writeHistoryRecord: noop,
         writeEpoch: noop,
         readCommittedZxid: noop,
         writeCommittedZxid: noop,

@@ -89,7 +89,7 @@ describe("CommitTracker", () => {
     expect(commitTracker.nextDueMs).to.equal(250);
   });
 
-  it("does not read the stored zxid if read-only mode is disabled", () => {
-    expect(new TestPeer(false, 5n).commitTracker.isTreeCommitted).to.equal(false);
+  it("reads the stored zxid even if read-only mode is disabled", () => {
+    expect(new TestPeer(false, 5n).commitTracker.committedZxid).to.equal(5n);
   });
 });

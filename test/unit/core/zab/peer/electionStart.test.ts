@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { PeerState } from "../../../../../protocol/records/election.ts";
 import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
+import { noHistoryRecord } from "../../../../../src/core/storage/historyFile.ts";
+import { HistoryGuard } from "../../../../../src/core/zab/peer/historyGuard.ts";
 import { LookingState } from "../../../../../src/core/zab/peer/lookingState.ts";
 import { PeerRole } from "../../../../../src/core/zab/peer/peerRole.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
@@ -22,6 +24,7 @@ function setUp({
     dataLoss,
     corruption: null,
     lastZxid: 0n,
+    historyRecord: noHistoryRecord,
     epochs: { current: dataLoss === null ? 1 : 0 },
     dropSuspendedClients: noop,
   };
@@ -38,7 +41,13 @@ function setUp({
         reconfigEnabled: true,
       },
       config: { isParticipant, electionConfigs: { committed: createConfig(members), lastSeen: null } },
-      history: { data, needsSnapshot, isSettled: true, lastLoggedZxid: 0n },
+      history: {
+        data,
+        guard: new HistoryGuard(stub(data), stub()),
+        needsSnapshot,
+        isSettled: true,
+        lastLoggedZxid: 0n,
+      },
       io: {
         report: (level: string) => level === "warn" && events.push("warn"),
         network: { notify: noop },
@@ -67,7 +76,7 @@ function setUp({
       version: 2,
       config: null,
     };
-    lookingState.handleVote(sid, lookingState.decode(stub({ ...vote, ...fields })));
+    lookingState.handleVote(sid, lookingState.decode(sid, stub({ ...vote, ...fields }), true));
   };
   const tickAt = (nowMs: number): void => {
     clock.monotonicMs = nowMs;

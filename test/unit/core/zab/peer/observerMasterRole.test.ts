@@ -19,7 +19,7 @@ function serveObserver({ forceSnapshot = false, hasAmbiguousZxids = false, isSup
   const role = new ObserverMasterRole(
     stub(options),
     stub({
-      data: { committedLog: new CommittedLog(), lastZxid: 0n },
+      data: { committedLog: new CommittedLog(), lastZxid: 0n, historyRecord: { history: null } },
       openReader: () => ({ close: noop }),
       stream: (...args: (() => void)[]) => args[3](),
     }),

@@ -51,6 +51,8 @@ class TestPeer {
     const io = {
       disk: {
         whenIdle: defer,
+        writeHistoryRecord: noop,
+        writeCommittedZxid: noop,
         writeEpoch: (_kind: string, _epoch: number, done: () => void) => defer(done),
         reload: (done: (zxid: bigint) => void) => (this.events.push("reload"), defer(() => done(0n))),
         install: (_: object, done: () => void) => (this.events.push("install"), defer(done)),

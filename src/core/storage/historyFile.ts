@@ -1,0 +1,65 @@
+/*
+ * The file next to the snapshots that says which history the data belongs to. See "History identity" in
+ * docs/design/ensemble.md. ZooKeeper ignores the file, and a backup omits it.
+ */
+import type { HistoryId } from "../../../protocol/records/election.ts";
+import { formatHex } from "../../../protocol/zxidAndHex.ts";
+import { readTextFile, replaceTextFile } from "./atomicFile.ts";
+import { historyFileName } from "./fileNames.ts";
+import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
+
+export interface HistoryRecord {
+  /** Null if the data comes from a leader without an identity. */
+  readonly history: HistoryId | null;
+  /**
+   * The last epoch for which `history` holds. A later currentEpoch was written by a server that does not
+   * maintain this file, and that may have replaced the data.
+   */
+  readonly epoch: number;
+  /** Whether this server has served clients with `history`, which a quorum had then stored or inherited. */
+  readonly isCommitted: boolean;
+  /** Whether this server last served clients with other voters. */
+  readonly hasOtherVoters: boolean;
+}
+
+export const noHistoryRecord: HistoryRecord = {
+  history: null,
+  epoch: 0,
+  isCommitted: false,
+  hasOtherVoters: false,
+};
+
+export function formatHistoryRecord({ history, epoch, isCommitted, hasOtherVoters }: HistoryRecord): string {
+  const identity =
+    history === null
+      ? ""
+      : `id=${formatHex(history.id)}\nbaseZxid=${formatHex(history.baseZxid)}\n` +
+        `firstEpoch=${history.firstEpoch}\nepoch=${epoch}\ncommitted=${isCommitted}\n`;
+  return `${identity}otherVoters=${hasOtherVoters}\n`;
+}
+
+/** Reads the record. An identity that is missing or invalid is unknown, and other keys are ignored. */
+export async function readHistoryRecord(disk: FileSystem, directory: string): Promise<HistoryRecord> {
+  const text = (await readTextFile(wrapDiskErrors(disk, "DISK_FAULT"), directory, historyFileName)) ?? "";
+  const hasOtherVoters = /^otherVoters=true$/m.test(text);
+  const [id, baseZxid, firstEpoch, epoch] = ["id", "baseZxid", "firstEpoch", "epoch"].map(
+    (key) => new RegExp(`^${key}=(0x[0-7]?[\\da-f]{1,15}|\\d{1,10})$`, "m").exec(text)?.[1],
+  );
+  if (id === undefined || baseZxid === undefined || firstEpoch === undefined || epoch === undefined)
+    return { ...noHistoryRecord, hasOtherVoters };
+  return {
+    history: { id: BigInt(id), baseZxid: BigInt(baseZxid), firstEpoch: Number(firstEpoch) },
+    epoch: Number(epoch),
+    isCommitted: /^committed=true$/m.test(text),
+    hasOtherVoters,
+  };
+}
+
+export function writeHistoryRecord(
+  disk: FileSystem,
+  directory: string,
+  record: HistoryRecord,
+): Promise<void> {
+  const fileSystem = wrapDiskErrors(disk, "FAILED_DISK");
+  return replaceTextFile(fileSystem, directory, historyFileName, formatHistoryRecord(record));
+}

@@ -1,0 +1,79 @@
+// Decides whether another server's history can contain this server's. See "History identity" in
+// docs/design/ensemble.md.
+//
+// DIFFERS: ZooKeeper compares only zxids, so any quorum replaces the data of the remaining members.
+import type { HistoryId } from "../../../protocol/records/election.ts";
+import { getCounter, getEpoch, makeZxid } from "../../../protocol/zxidAndHex.ts";
+import { readValidEpochs } from "../storage/epochFiles.ts";
+import type { FileSystem } from "../storage/fileSystem.ts";
+import { readHistoryRecord, writeHistoryRecord } from "../storage/historyFile.ts";
+
+/** What a server knows about its own data. */
+export interface LocalHistory {
+  /** Null unless the identity is committed. */
+  readonly history: HistoryId | null;
+  /** The last transaction in the tree. */
+  readonly lastZxid: bigint;
+  readonly hasClientData: boolean;
+}
+
+/**
+ * - `safe`: the other history is this server's own, or this server has nothing to lose.
+ * - `unknown`: the other history may or may not contain this server's.
+ * - `shorter`: the other history lacks the last transactions. The server joins it, but keeps a copy.
+ * - `other`: the other history is no continuation of this server's.
+ */
+export type HistoryRelation = "safe" | "unknown" | "shorter" | "other";
+
+export function compareHistories(local: LocalHistory, remote: HistoryId | null): HistoryRelation {
+  const { history, lastZxid, hasClientData } = local;
+  if (!hasClientData) return "safe";
+  if (remote === null) return "unknown";
+  if (remote.id === history?.id) return "safe";
+  const { baseZxid, firstEpoch } = remote;
+  if (history !== null && baseZxid === 0n) return "other";
+  const epoch = getEpoch(lastZxid);
+  // The start of an epoch is no transaction, and does not show that the epoch had a quorum.
+  if (lastZxid <= baseZxid || getCounter(lastZxid) === 0) return "unknown";
+  // ZooKeeper or an earlier release may have followed that history, without learning its identity.
+  if (history === null && epoch >= firstEpoch) return "unknown";
+  // An election can drop the end of the last epoch. In epoch 0, a standalone server has committed it.
+  return epoch > 0 && epoch === getEpoch(baseZxid) && epoch < firstEpoch ? "shorter" : "other";
+}
+
+/**
+ * Creates the identity of data that has none.
+ * @param endZxid The last logged zxid, or the start of a later epoch that the data has reached.
+ */
+export function createHistoryId(
+  endZxid: bigint,
+  hasClientData: boolean,
+  firstEpoch: number,
+  random: () => number,
+): HistoryId {
+  // The sessions of a standalone server, such as those of a health check, continue no other server's data.
+  const isEmpty = !hasClientData && getEpoch(endZxid) === 0;
+  const id = BigInt(Math.floor(random() * Number.MAX_SAFE_INTEGER));
+  return { id, baseZxid: isEmpty ? 0n : endZxid, firstEpoch };
+}
+
+/** Returns where the data of a member ends, for `createHistoryId`. */
+export function getEndZxid(lastLoggedZxid: bigint, currentEpoch: number): bigint {
+  return getEpoch(lastLoggedZxid) < currentEpoch ? makeZxid(currentEpoch, 0) : lastLoggedZxid;
+}
+
+/** Gives a standalone server's data an identity, which it keeps if the server grows into an ensemble. */
+export async function identifyStandaloneData(
+  fileSystem: FileSystem,
+  dir: string,
+  { lastZxid, hasClientData }: Omit<LocalHistory, "history">,
+  random: () => number,
+): Promise<void> {
+  const record = await readHistoryRecord(fileSystem, dir);
+  const currentEpoch = (await readValidEpochs(fileSystem, dir))?.current ?? 0;
+  const epoch = Math.max(currentEpoch, getEpoch(lastZxid));
+  const ownHistory = currentEpoch <= record.epoch ? record.history : null;
+  if (ownHistory !== null && record.isCommitted && epoch <= record.epoch) return;
+  const history = ownHistory ?? createHistoryId(lastZxid, hasClientData, getEpoch(lastZxid), random);
+  await writeHistoryRecord(fileSystem, dir, { history, epoch, isCommitted: true, hasOtherVoters: false });
+}

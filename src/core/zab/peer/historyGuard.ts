@@ -1,0 +1,211 @@
+import {
+  noVote,
+  PeerState,
+  type HistoryId,
+  type Notification,
+} from "../../../../protocol/records/election.ts";
+import { formatHex, getCounter, getEpoch } from "../../../../protocol/zxidAndHex.ts";
+import { formatServerList } from "../../metrics/healthChecks.ts";
+import type { EpochKind } from "../../storage/epochFiles.ts";
+import { formatHistoryRecord, type HistoryRecord } from "../../storage/historyFile.ts";
+import { compareHistories, createHistoryId, getEndZxid, type HistoryRelation } from "../historyIdentity.ts";
+import type { LeaderAdmission } from "../roleInterfaces.ts";
+import type { PeerData } from "./peerData.ts";
+import type { PeerIo } from "./peerIo.ts";
+
+/** How many znodes are looked up in a leader's snapshot, to learn whether it has the same origin. */
+const sampleZnodeCount = 100;
+
+/**
+ * Keeps a member from supporting or joining a leader with another history, and maintains the identity of its
+ * own. Where the identities prove nothing, it copies the data that a synchronization may discard. An unlisted
+ * observer only mirrors its leader, so none of this applies to it.
+ */
+export class HistoryGuard {
+  readonly #data: PeerData;
+  readonly #io: Pick<PeerIo, "disk" | "report">;
+  /** The identity in each member's latest notification. */
+  readonly #historyBySid = new Map<bigint, HistoryId>();
+  /** The identity of the current or last leader, which can be this member. */
+  #leaderHistory: HistoryId | null = null;
+  #relation: HistoryRelation = "safe";
+  /** A committed transaction after the point at which the leader was elected, or 0. */
+  #laterCommittedZxid = 0n;
+  /** The end of the data that a leader's snapshot is replacing, and how its early znodes were created. */
+  #replacedData = { lastZxid: 0n, creationByPath: new Map<string, string | null>() };
+
+  constructor(data: PeerData, io: Pick<PeerIo, "disk" | "report">) {
+    this.#data = data;
+    this.#io = io;
+  }
+
+  /** The identity of this member's data, or null if it is unknown. */
+  get history(): HistoryId | null {
+    return this.#data.historyRecord.history;
+  }
+
+  #compare(remote: HistoryId | null): HistoryRelation {
+    const { historyRecord, lastZxid, tree, dataLoss, unlistedObserver } = this.#data;
+    if (unlistedObserver !== null) return "safe";
+    const history = historyRecord.isCommitted ? historyRecord.history : null;
+    // An operator may still recover corrupt files, or mount the logs.
+    const hasHiddenData = history !== null && (dataLoss === "corrupt" || dataLoss === "lostLogs");
+    return compareHistories(
+      { history, lastZxid, hasClientData: hasHiddenData || tree.hasClientData },
+      remote,
+    );
+  }
+
+  // ---- elections ------------------------------------------------------------------------------------
+
+  /** Records the identity in a member's notification. Returns true if it has just become another history. */
+  onNotification(sid: bigint, history: HistoryId | undefined): boolean {
+    const hadOtherHistory = this.#hasOtherHistory(sid);
+    if (history === undefined) this.#historyBySid.delete(sid);
+    else this.#historyBySid.set(sid, history);
+    return !hadOtherHistory && this.#hasOtherHistory(sid);
+  }
+
+  onConnectionLost(sid: bigint): void {
+    this.#historyBySid.delete(sid);
+  }
+
+  #hasOtherHistory(sid: bigint): boolean {
+    const history = this.#historyBySid.get(sid);
+    return history !== undefined && this.#compare(history) === "other";
+  }
+
+  /**
+   * Removes what a notification from `sid` says in favor of another history. The rest still counts, so that
+   * the sender shares this member's rounds, receives its replies, and can vote for it.
+   */
+  filterNotification(sid: bigint, notification: Notification, localSid: bigint): Notification {
+    const filtered = this.#hasOtherHistory(sid) ? { ...notification, config: "" } : notification;
+    if (!this.#hasOtherHistory(notification.leader)) return filtered;
+    const state = notification.state === PeerState.LOOKING ? PeerState.LOOKING : PeerState.OBSERVING;
+    // This is how a server without a candidate votes.
+    return { ...filtered, state, leader: localSid, zxid: noVote, peerEpoch: noVote };
+  }
+
+  /** Names the members that have another history, with advice for the operator. Null if there are none. */
+  get conflict(): string | null {
+    const sids = [...this.#historyBySid.keys()].filter((sid) => this.#hasOtherHistory(sid));
+    if (sids.length === 0) return null;
+    return (
+      `this server's data belongs to another history than that of ${formatServerList(sids.toSorted((a, b) => Number(a - b)))}, ` +
+      "so it keeps its files and does not join that history. Check dataDir, the mounted volumes and the " +
+      "server.N lines. If they are right, decide which data to keep: stop the members that have the other " +
+      "data, move version-2 out of their dataDir and dataLogDir, and start them again"
+    );
+  }
+
+  // ---- roles ----------------------------------------------------------------------------------------
+
+  /** @param committedZxid A zxid that this member knows to be committed. */
+  onElected(leaderZxid: bigint, committedZxid: bigint): void {
+    const isLater = committedZxid > leaderZxid && getCounter(committedZxid) > 0;
+    this.#laterCommittedZxid = isLater ? committedZxid : 0n;
+  }
+
+  /** Returns the identity under which this member leads `epoch`, which is new if its data has none. */
+  chooseHistory(lastLoggedZxid: bigint, epoch: number, random: () => number): HistoryId {
+    const { tree, epochs } = this.#data;
+    const endZxid = getEndZxid(lastLoggedZxid, epochs.current);
+    this.#leaderHistory = this.history ?? createHistoryId(endZxid, tree.hasClientData, epoch, random);
+    return this.#leaderHistory;
+  }
+
+  /** See `SyncHistory.admitLeader`. */
+  admitLeader(history: HistoryId | null, epoch: number): LeaderAdmission {
+    this.#relation = this.#compare(history);
+    if (this.#relation === "other") return "reject";
+    if (this.#data.unlistedObserver !== null) return "sync";
+    // The leader has an old copy of this history, or was elected with the override.
+    if (
+      this.#laterCommittedZxid > 0n &&
+      getEpoch(this.#laterCommittedZxid) < epoch &&
+      this.#data.tree.hasClientData
+    )
+      this.#relation = "shorter";
+    this.#leaderHistory = history;
+    // The same zxid can name different transactions in two histories.
+    const isAmbiguous =
+      history !== null &&
+      history.id !== this.history?.id &&
+      (this.history !== null || history.baseZxid === 0n);
+    return isAmbiguous && this.#data.lastZxid > 0n ? "snapshot" : "sync";
+  }
+
+  /**
+   * Returns the record to store with an epoch, or null if it is unchanged. The leader's identity is adopted
+   * with its history. If the member already has it, the record covers the epoch from the start, so that an
+   * interrupted synchronization does not lose it.
+   */
+  prepareRecord(kind: EpochKind, epoch: number): HistoryRecord | null {
+    const record = this.#data.historyRecord;
+    const history = this.#leaderHistory;
+    if (history?.id === record.history?.id) return this.#update({ epoch: Math.max(epoch, record.epoch) });
+    return kind === "current" ? this.#update({ history, epoch, isCommitted: false }) : null;
+  }
+
+  /** Called when this member starts serving clients, and when it activates a configuration afterward. */
+  onServing(hasOtherVoters: boolean): void {
+    if (this.#data.unlistedObserver === null) this.#store({ isCommitted: true, hasOtherVoters });
+  }
+
+  #update(changes: Partial<HistoryRecord>): HistoryRecord | null {
+    const previousText = formatHistoryRecord(this.#data.historyRecord);
+    const record = { ...this.#data.historyRecord, ...changes };
+    this.#data.historyRecord = record;
+    return formatHistoryRecord(record) === previousText ? null : record;
+  }
+
+  #store(changes: Partial<HistoryRecord>): void {
+    const record = this.#update(changes);
+    if (record !== null) this.#io.disk.writeHistoryRecord(record);
+  }
+
+  // ---- discarding data ------------------------------------------------------------------------------
+  // The disk runs its operations in order, so these precede the operation that the caller starts next.
+
+  /** Called before transactions that the tree has applied are truncated. */
+  beforeTruncate(): void {
+    if (this.#relation !== "safe") this.#copyData(this.#data.lastZxid);
+  }
+
+  /**
+   * Called before a leader's snapshot replaces the tree.
+   * @param hasDiverged Whether the tree has a digest mismatch, as it has after a DIFF from another history.
+   */
+  beforeReceiveSnapshot(hasDiverged: boolean): void {
+    const { tree, lastZxid } = this.#data;
+    const paths = this.#relation === "safe" && !hasDiverged ? [] : tree.listEarlyZnodes(sampleZnodeCount);
+    const creationByPath = new Map(paths.map((path) => [path, tree.describeCreation(path)]));
+    this.#replacedData = { lastZxid, creationByPath };
+  }
+
+  /** Called before a leader's snapshot is stored at `zxid`. */
+  beforeSaveSnapshot(zxid: bigint): void {
+    const { lastZxid, creationByPath } = this.#replacedData;
+    const { tree } = this.#data;
+    const hasSameOrigin = [...creationByPath].some(
+      ([path, creation]) => tree.describeCreation(path) === creation,
+    );
+    const canLoseWrites = this.#relation === "shorter" || zxid < lastZxid || !hasSameOrigin;
+    if (creationByPath.size > 0 && canLoseWrites) this.#copyData(lastZxid);
+    // After a crash, the leader's data must not have this member's former identity.
+    if (this.history?.id !== this.#leaderHistory?.id) this.#store({ history: null, isCommitted: false });
+  }
+
+  #copyData(lastZxid: bigint): void {
+    this.#io.disk.copyCurrentData(lastZxid, (dir) =>
+      this.#io.report(
+        "warn",
+        `the leader's data replaces transactions that it may never have had, so this server has copied its ` +
+          `data up to ${formatHex(lastZxid)} to ${dir}. That is harmless if this server was the leader and ` +
+          "stopped before they were committed. Otherwise, the other members have lost acknowledged writes, " +
+          `which zabra restore ${dir} shows and can bring back. Delete the copy when you no longer need it`,
+      ),
+    );
+  }
+}
