@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { adler32 } from "../../../protocol/checksums.ts";
 import { CreateMode } from "../../../protocol/flags.ts";
@@ -24,6 +25,7 @@ import {
 } from "./stage.ts";
 
 const run = promisify(execFile);
+const slowRestartMs = 10_000;
 
 /** Runs a shell command in which `zabra` works. Resolves to whether it succeeded. */
 function runShell(command: string): Promise<boolean> {
@@ -235,12 +237,18 @@ export const accidents: readonly Case[] = [
       const [first, second, third, fourth, fifth] = ensemble.members;
       await ensemble.start([third, fourth, fifth]);
       await ensemble.start([first, second]);
-      await ensemble.stop([first, second]);
+      for (const member of [first, second]) {
+        await member.stop();
+        member.configure({}, [first, second, third]);
+      }
       await write(third);
-      for (const member of [first, second, third]) member.configure({}, [first, second, third]);
-      await launch(first);
+      // The two members hear from the old ensemble, but cannot join its leader.
+      await ensemble.launch([first, second]);
+      for (const member of [first, second]) await member.waitForMode("looking", "follower", "leader");
+      await sleep(2000);
       await third.stop();
-      await launch(second);
+      third.configure({}, [first, second, third]);
+      await sleep(slowRestartMs);
       await ensemble.stop([fourth, fifth]);
       await third.start();
       return describeOutcome(third);

@@ -20,7 +20,7 @@ export interface LocalHistory {
 /**
  * - `safe`: the other history is this server's own, or this server has nothing to lose.
  * - `unknown`: the other history may or may not contain this server's.
- * - `shorter`: the other history lacks the last transactions. The server joins it, but keeps a copy.
+ * - `shorter`: the other history lacks the last transactions, which may never have been committed.
  * - `other`: the other history is no continuation of this server's.
  */
 export type HistoryRelation = "safe" | "unknown" | "shorter" | "other";

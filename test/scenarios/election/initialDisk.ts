@@ -66,7 +66,7 @@ function encodeLog(lastZxid: bigint, hasWrongDigest: boolean): Uint8Array {
   for (let zxid = makeZxid(getEpoch(lastZxid), 1); zxid <= lastZxid; zxid++) {
     const record = { path: `/${zxid}`, data: null, acl: openAcl, ephemeral: false, parentCVersion: -1 };
     const body = encodeTxn({
-      header: { clientId: 1n, cxid: 1, zxid, time: 1n, type: OpCode.create },
+      header: { clientId: 1n, cxid: 1, zxid, time: BigInt(getCounter(zxid) * 250), type: OpCode.create },
       op: { type: OpCode.create, record },
       digest: hasWrongDigest && zxid === lastZxid ? { version: txnDigestVersion, treeDigest: 1n } : null,
     });

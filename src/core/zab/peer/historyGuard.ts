@@ -9,12 +9,14 @@ import { formatServerList } from "../../metrics/healthChecks.ts";
 import type { EpochKind } from "../../storage/epochFiles.ts";
 import { formatHistoryRecord, type HistoryRecord } from "../../storage/historyFile.ts";
 import { compareHistories, createHistoryId, getEndZxid, type HistoryRelation } from "../historyIdentity.ts";
+import { readTxnTime } from "../packetCodec.ts";
 import type { LeaderAdmission } from "../roleInterfaces.ts";
 import type { PeerData } from "./peerData.ts";
 import type { PeerIo } from "./peerIo.ts";
 
 /** How many znodes are looked up in a leader's snapshot, to learn whether it has the same origin. */
 const sampleZnodeCount = 100;
+const maxInFlightMs = 1000;
 
 /**
  * Keeps a member from supporting or joining a leader with another history, and maintains the identity of its
@@ -29,8 +31,10 @@ export class HistoryGuard {
   /** The identity of the current or last leader, which can be this member. */
   #leaderHistory: HistoryId | null = null;
   #relation: HistoryRelation = "safe";
-  /** A committed transaction after the point at which the leader was elected, or 0. */
-  #laterCommittedZxid = 0n;
+  /** See `#canLackWrites`. */
+  #lacksWrites = false;
+  /** The leader's last zxid at its election, and a zxid that this member knew to be committed then. */
+  #election = { leaderZxid: 0n, committedZxid: 0n };
   /** The end of the data that a leader's snapshot is replacing, and how its early znodes were created. */
   #replacedData = { lastZxid: 0n, creationByPath: new Map<string, string | null>() };
 
@@ -103,8 +107,7 @@ export class HistoryGuard {
 
   /** @param committedZxid A zxid that this member knows to be committed. */
   onElected(leaderZxid: bigint, committedZxid: bigint): void {
-    const isLater = committedZxid > leaderZxid && getCounter(committedZxid) > 0;
-    this.#laterCommittedZxid = isLater ? committedZxid : 0n;
+    this.#election = { leaderZxid, committedZxid };
   }
 
   /** Returns the identity under which this member leads `epoch`, which is new if its data has none. */
@@ -120,13 +123,8 @@ export class HistoryGuard {
     this.#relation = this.#compare(history);
     if (this.#relation === "other") return "reject";
     if (this.#data.unlistedObserver !== null) return "sync";
-    // The leader has an old copy of this history, or was elected with the override.
-    if (
-      this.#laterCommittedZxid > 0n &&
-      getEpoch(this.#laterCommittedZxid) < epoch &&
-      this.#data.tree.hasClientData
-    )
-      this.#relation = "shorter";
+    const inheritedZxid = this.#relation === "shorter" ? history?.baseZxid : undefined;
+    this.#lacksWrites = this.#canLackWrites(inheritedZxid ?? this.#election.leaderZxid, epoch);
     this.#leaderHistory = history;
     // The same zxid can name different transactions in two histories.
     const isAmbiguous =
@@ -134,6 +132,22 @@ export class HistoryGuard {
       history.id !== this.history?.id &&
       (this.history !== null || history.baseZxid === 0n);
     return isAmbiguous && this.#data.lastZxid > 0n ? "snapshot" : "sync";
+  }
+
+  /** Returns whether the leader of `epoch`, whose data ended at `leaderZxid`, may lack committed writes. */
+  #canLackWrites(leaderZxid: bigint, epoch: number): boolean {
+    const { tree, lastZxid, committedLog } = this.#data;
+    const isMissing = (zxid: bigint): boolean =>
+      zxid > leaderZxid && getCounter(zxid) > 0 && getEpoch(zxid) < epoch;
+    if (!tree.hasClientData) return false;
+    if (isMissing(this.#election.committedZxid)) return true;
+    if (this.#relation === "safe" || !isMissing(lastZxid)) return false;
+    // ZooKeeper records no commits, but a leader that stops under load has only its last writes in flight.
+    const [commonTimeMs, lastTimeMs] = [leaderZxid, lastZxid].map((zxid) => {
+      const txn = Array.from(committedLog).find((proposal) => proposal.zxid === zxid);
+      return txn === undefined ? Number.NaN : Number(readTxnTime(txn.data));
+    });
+    return !(lastTimeMs - commonTimeMs <= maxInFlightMs);
   }
 
   /**
@@ -170,7 +184,7 @@ export class HistoryGuard {
 
   /** Called before transactions that the tree has applied are truncated. */
   beforeTruncate(): void {
-    if (this.#relation !== "safe") this.#copyData(this.#data.lastZxid);
+    if (this.#relation !== "safe" || this.#lacksWrites) this.#copyData(this.#data.lastZxid);
   }
 
   /**
@@ -179,7 +193,8 @@ export class HistoryGuard {
    */
   beforeReceiveSnapshot(hasDiverged: boolean): void {
     const { tree, lastZxid } = this.#data;
-    const paths = this.#relation === "safe" && !hasDiverged ? [] : tree.listEarlyZnodes(sampleZnodeCount);
+    const isSafe = this.#relation === "safe" && !this.#lacksWrites && !hasDiverged;
+    const paths = isSafe ? [] : tree.listEarlyZnodes(sampleZnodeCount);
     const creationByPath = new Map(paths.map((path) => [path, tree.describeCreation(path)]));
     this.#replacedData = { lastZxid, creationByPath };
   }
@@ -191,7 +206,7 @@ export class HistoryGuard {
     const hasSameOrigin = [...creationByPath].some(
       ([path, creation]) => tree.describeCreation(path) === creation,
     );
-    const canLoseWrites = this.#relation === "shorter" || zxid < lastZxid || !hasSameOrigin;
+    const canLoseWrites = this.#lacksWrites || zxid < lastZxid || !hasSameOrigin;
     if (creationByPath.size > 0 && canLoseWrites) this.#copyData(lastZxid);
     // After a crash, the leader's data must not have this member's former identity.
     if (this.history?.id !== this.#leaderHistory?.id) this.#store({ history: null, isCommitted: false });

@@ -355,7 +355,10 @@ describe("DiskStorage", () => {
         await new Promise((resolve) => setImmediate(resolve));
       }
       await storage.close();
-      const logBytes = disk.getFile(dataDir, "log.1")?.length;
+      const logBytes = (await disk.list(dataDir))?.reduce(
+        (sum, { name, size }) => sum + (name.startsWith("log.") ? size : 0),
+        0,
+      );
       expect(storage.getSizes().logs).to.equal(logBytes);
     }
   });

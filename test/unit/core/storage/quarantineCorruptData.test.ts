@@ -137,7 +137,8 @@ describe("repair of corrupt files", () => {
         );
         expect(await readDataFiles(dataDir), `step ${step}`).to.include.members(originalFiles);
         outcomes.add(await tryRecover(dataDir));
-        if (isDone) expect(await readdir(join(dataDir, "version-2"))).to.deep.equal(["snapshot.c"]);
+        const names = (await readdir(join(dataDir, "version-2"))).filter((name) => name !== "newestLog");
+        if (isDone) expect(names).to.deep.equal(["snapshot.c"]);
       }
       expect([...outcomes]).to.deep.equal(["damaged", leaderZxid]);
     });
