@@ -32,6 +32,12 @@ describe("advice for a standalone server on a member's data", function () {
     await expectZnodes(member.connectString, ["/a"]);
   });
 
+  it("does not start as the only voter of a list", async () => {
+    const { dir, config } = ensemble.member(1);
+    const settings = { standaloneEnabled: false, initLimit: 5, syncLimit: 5, "server.1": config["server.1"] };
+    expect(await getStartError(getDirs({ dir }), settings)).to.include("as the only voter");
+  });
+
   it("serves a member's data alone after the printed file is deleted", async () => {
     const dirs = getDirs(ensemble.member(1));
     rmSync(readAdvice(await getStartError(dirs), /leave the ensemble, delete (\S+)/)[0]);

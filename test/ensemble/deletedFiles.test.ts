@@ -1,4 +1,13 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -70,6 +79,27 @@ describe("a running standalone server whose files are deleted", function () {
       );
       expect(await readCopy(dataDir)).to.include.members(names);
     });
+
+  for (const [title, damage] of [
+    ["emptied", (log: string) => truncateSync(log)],
+    [
+      "replaced by a copy",
+      (log: string) => (cpSync(log, `${dataDir}/copy`), renameSync(`${dataDir}/copy`, log)),
+    ],
+  ] as const)
+    it(`keeps the writes around the moment at which its log is ${title}`, async () => {
+      const names = await writeUntil(server.connectString, () => true);
+      damage(join(dataDir, "version-2/log.1"));
+      names.push(...(await writeUntil(server.connectString, () => true)));
+      await server.stop();
+      expect(await readCopy(dataDir)).to.include.members(names);
+    });
+
+  it("writes its identity again", async () => {
+    deleteFiles(dataDir, "historyId");
+    await server.stop();
+    expect(hasFile(dataDir, /^historyId$/)).to.equal(true);
+  });
 
   it("replaces its log when it is stopped at once", async () => {
     const names = await writeUntil(server.connectString, () => true);

@@ -169,7 +169,7 @@ export const accidents: readonly Case[] = [
     run: (stage) => loseMajority(stage, "apache"),
   },
   {
-    title: "Two members are rolled back to old disk snapshots, and the third starts later",
+    title: "After a shutdown, two members are rolled back to old disk snapshots, and start first",
     async run(stage) {
       const ensemble = await stage.createEnsemble();
       const [intact, ...others] = ensemble.members;

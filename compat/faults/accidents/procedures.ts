@@ -1,5 +1,6 @@
-import { cpSync, readdirSync } from "node:fs";
+import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { RawClient } from "../../../test/harness/rawClient.ts";
 import type { Ensemble } from "../../harness/ensemble.ts";
 import { configureStandalone, hasZnode, launch, write, type Case } from "./stage.ts";
 
@@ -52,12 +53,18 @@ export const procedures: readonly Case[] = [
     },
   },
   {
-    title: "Three new installations have each run standalone, with health checks",
+    title: "Three new installations have each run standalone, with health checks and a test znode",
     async run(stage) {
       const ensemble = await stage.createEnsemble();
       for (const member of ensemble.members) configureStandalone(member);
       await launch(...ensemble.members);
       for (const member of ensemble.members) for (let i = member.sid; i <= 3; i++) await hasZnode(member);
+      for (const member of ensemble.members) {
+        const client = await RawClient.openSession(member.port);
+        await client.create("/test");
+        await client.delete("/test");
+        await client.closeSession();
+      }
       await ensemble.stop();
       for (const member of ensemble.members) member.configure();
       await ensemble.start();
@@ -115,6 +122,28 @@ export const procedures: readonly Case[] = [
       for (const member of ensemble.members) {
         member.wipe();
         cpSync(backupDir, join(member.dataDir, "version-2"), { recursive: true });
+      }
+      await ensemble.launch();
+      return describeEnsemble(ensemble);
+    },
+  },
+  {
+    title: "The logs and snapshots of all members are replaced with an earlier copy",
+    async run(stage) {
+      const ensemble = await stage.startEnsemble();
+      await ensemble.stop();
+      for (const { dataDir } of ensemble.members) cpSync(dataDir, `${dataDir}-copy`, { recursive: true });
+      await ensemble.start();
+      await write(ensemble.members[0], "/probe");
+      await ensemble.stop();
+      for (const { dataDir } of ensemble.members) {
+        const listFiles = (dir: string): string[] =>
+          readdirSync(join(dir, "version-2")).flatMap((name) =>
+            /^(log|snapshot)\./.test(name) ? `version-2/${name}` : [],
+          );
+        for (const name of listFiles(dataDir)) rmSync(join(dataDir, name));
+        for (const name of listFiles(`${dataDir}-copy`))
+          cpSync(join(`${dataDir}-copy`, name), join(dataDir, name));
       }
       await ensemble.launch();
       return describeEnsemble(ensemble);

@@ -11,6 +11,7 @@ import { datasync, writeAt, type FileSystem } from "./fileSystem.ts";
 import { formatFinalSnapshotName, omitSyncs, recordShutdown } from "./finalSnapshot.ts";
 import { findDataFiles, listExistingDir, type LogFile, type StorageDirs } from "./findDataFiles.ts";
 import { LogDirectory } from "./logDirectoryId.ts";
+import { inspectWrittenLog } from "./logReader.ts";
 import { LogWriter } from "./logWriter.ts";
 import { purgeDataDirs } from "./purge.ts";
 import { copyCurrentData, replaceCorruptData } from "./quarantineCorruptData.ts";
@@ -38,7 +39,7 @@ const snapshotBytesPerLogByte = 2;
 const unpacedLogBytes = 64 * 1024 * 1024;
 
 export const deletedFilesMessage =
-  "a snapshot or transaction log that a restart needs was deleted; writing a new snapshot. Delete old " +
+  "a snapshot or transaction log that a restart needs was deleted or replaced; writing a new snapshot. Delete old " +
   "files only with autopurge or zabra purge";
 
 /** A snapshot of up to this size is never canceled, because it is normally finished in milliseconds. */
@@ -61,6 +62,7 @@ export interface StorageOptions extends SnapshotTriggerOptions {
   /** See `RecoveryOptions`. */
   readonly canSyncFromLeader?: boolean;
   readonly isEmptyStartExpected?: boolean;
+  readonly isSoleVoter?: boolean;
   readonly preAllocBytes: number;
   readonly forceSync: boolean;
   readonly txnLogSizeLimitBytes: number;
@@ -291,9 +293,10 @@ export class DiskStorage implements ServerStorage {
     await this.drain();
     // The truncation may delete the log that identifies the directory.
     await this.logDirectory.restoreId();
-    await this.logDirectory.beforeRemovingLogs(zxid);
     const { dirs, maxJuteLength } = this.#options;
-    const isTruncated = await truncateAfter(this.#deps.fileSystem, dirs, maxJuteLength, zxid);
+    const isTruncated = await truncateAfter(this.#deps.fileSystem, dirs, maxJuteLength, zxid, () =>
+      this.logDirectory.beforeRemovingLogs(zxid),
+    );
     if (!isTruncated) return false;
     this.#logWriter.baseZxid = zxid;
     // A snapshot at the start of an epoch can be past a tree that it equals.
@@ -304,7 +307,8 @@ export class DiskStorage implements ServerStorage {
 
   /**
    * Returns whether a restart would fail to reach `appliedZxid`, because another process has deleted the
-   * last snapshot or a later log. False if the log continues after that zxid.
+   * last snapshot or a later log, or has replaced the current log.
+   * False if the log continues after that zxid.
    */
   async hasDeletedFiles(appliedZxid: bigint): Promise<boolean> {
     return appliedZxid >= this.#logWriter.lastZxid && this.#isAnyFileMissing();
@@ -323,7 +327,9 @@ export class DiskStorage implements ServerStorage {
     const logEntries =
       dirs.logs === dirs.snapshots ? snapshotEntries : ((await fileSystem.list(dirs.logs, false)) ?? []);
     const logNames = new Set(logEntries.map(({ name }) => name));
-    return neededLogs.some(({ name }) => !logNames.has(name));
+    if (neededLogs.some(({ name }) => !logNames.has(name))) return true;
+    const { syncedEnd } = this.#logWriter;
+    return syncedEnd !== null && (await inspectWrittenLog(fileSystem, syncedEnd)) !== "intact";
   }
 
   /**
@@ -340,8 +346,9 @@ export class DiskStorage implements ServerStorage {
   async replaceDeletedFiles(getState: () => AppliedState | null): Promise<boolean> {
     const logWriter = this.#logWriter;
     if (this.#logHold === null) {
-      // A failed listing proves nothing.
-      const isMissing = getState() !== null && (await this.#isAnyFileMissing().catch(() => false));
+      // A failed listing proves nothing. A restore or a synchronization can remove files during one check.
+      const check = (): Promise<boolean> => this.#isAnyFileMissing().catch(() => false);
+      const isMissing = getState() !== null && (await check()) && (await check());
       if (!isMissing || getState() === null || this.#logWriter !== logWriter) return true;
       this.#listener.warn(deletedFilesMessage);
       this.#logHold = new LogHold();
@@ -356,6 +363,16 @@ export class DiskStorage implements ServerStorage {
     if (!(hold.isReached || logWriter.pendingCount === 0) || state.lastProcessedZxid < lastZxid) return false;
     await this.#writeSnapshot(state.createSnapshotSource(), "required");
     if (this.#logHold !== hold) return true;
+    const { fileSystem } = this.#deps;
+    const { syncedEnd } = logWriter;
+    // Startup would take an emptied log for a corrupt one.
+    if (
+      syncedEnd !== null &&
+      (await inspectWrittenLog(fileSystem, syncedEnd).catch(() => null)) === "emptied"
+    ) {
+      await fileSystem.remove(syncedEnd.path);
+      await fileSystem.syncDirectory(this.#options.dirs.logs);
+    }
     this.#neededLogs = [];
     // If this fails, the log writer examines the directory before it creates a log there.
     await this.logDirectory.markComplete(true).catch(() => undefined);

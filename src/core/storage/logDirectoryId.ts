@@ -58,13 +58,11 @@ export async function readBackupFacts(fileSystem: FileSystem, dirs: StorageDirs)
 }
 
 /**
- * Returns whether a standalone server has written these snapshots beside a log directory. A restored backup
+ * Returns whether a server has written these snapshots, and thus had a place for logs. A restored backup
  * without logs has one snapshot, which is not the empty first one.
  */
-function hasSnapshotsOfServer(names: readonly string[]): boolean {
-  const zxids = names.flatMap((name) => parseSnapshotName(name)?.zxid ?? []);
-  const hasLogs = names.some((name) => parseLogName(name) !== null);
-  return !hasLogs && (zxids.length > 1 || zxids[0] === 0n);
+function areSnapshotsOfServer(zxids: readonly bigint[]): boolean {
+  return zxids.length > 1 || zxids[0] === 0n;
 }
 
 /**
@@ -130,7 +128,9 @@ export class LogDirectory {
     this.#facts = noFacts;
     this.#verdict = decideLogTrust(noFacts);
     const files = await findDataFiles(this.#disk, this.#dirs, datadirAutocreate, async (names) => {
-      if (isMember ? names.includes("currentEpoch") : hasSnapshotsOfServer(names))
+      const zxids = names.flatMap((name) => parseSnapshotName(name)?.zxid ?? []);
+      const hasLogs = names.some((name) => parseLogName(name) !== null);
+      if (isMember ? names.includes("currentEpoch") : !hasLogs && areSnapshotsOfServer(zxids))
         await this.#addFacts({ wasDirectoryMissing: true, expectedId: await readExpectedId() });
     });
     // The facts describe the disk before the writes.
@@ -138,13 +138,14 @@ export class LogDirectory {
     const hasSynced = await (isMember ? this.#hasEpoch(fileSystem) : this.#canHaveLogged(fileSystem, files));
     this.#newestLog = await readRecordedLog(fileSystem, snapshots);
     const recordedZxid = parseLogName(this.#newestLog ?? "") ?? -1n;
-    const dataFiles = [...files.snapshots, ...files.logs];
+    const zxids = files.snapshots.map(({ zxid }) => zxid);
+    // Older logs without the recorded one are a restored backup.
+    const hasOnlySnapshots = files.logs.length === 0 && areSnapshotsOfServer(zxids);
     await this.#addFacts({
       expectedId,
       hasSynced,
-      hasDataFiles: dataFiles.length > 0,
-      isNewestLogMissing:
-        this.#newestLog === lostLogRecord || dataFiles.every(({ zxid }) => zxid < recordedZxid),
+      hasDataFiles: files.snapshots.length + files.logs.length > 0,
+      areLogsDeleted: this.#newestLog === lostLogRecord || (hasOnlySnapshots && zxids[0] < recordedZxid),
     });
     if (expectedId === null && logs === snapshots) {
       this.#isComplete = !this.#verdict.hasLostLogs;
@@ -244,7 +245,7 @@ export class LogDirectory {
    * returns.
    */
   async checkNotReplaced(): Promise<void> {
-    if (!this.#isComplete && this.#facts.isNewestLogMissing) await this.#replaceRecord(lostLogRecord);
+    if (!this.#isComplete && this.#facts.areLogsDeleted) await this.#replaceRecord(lostLogRecord);
     if (this.#id === null) return;
     const path = `${this.#dirs.logs}/${directoryIdFileName}`;
     const id = await readExistingTextFile(this.#disk, path).catch(() => null);
@@ -261,9 +262,9 @@ export class LogDirectory {
 
   /** Call this before removing the logs that start after `zxid`, so that a restart does not miss them. */
   async beforeRemovingLogs(zxid: bigint): Promise<void> {
-    if (!this.#isComplete || (parseLogName(this.#newestLog ?? "") ?? -1n) <= zxid) return;
-    const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
-    await this.#replaceRecord((await this.#findNewestLog(fileSystem, zxid)) ?? "none");
+    if (!this.#isComplete || parseLogName(this.#newestLog ?? "") === null) return;
+    const retainedLog = await this.#findNewestLog(wrapDiskErrors(this.#disk, "FAILED_DISK"), zxid);
+    if (retainedLog === undefined) await this.#replaceRecord("none");
   }
 
   /** Unlike `#recordNewestLog`, waits for the write, and rejects if it fails. */

@@ -17,8 +17,8 @@ export interface LogFacts {
   readonly hasSynced: boolean;
   /** Whether there is any snapshot or log. */
   readonly hasDataFiles: boolean;
-  /** Whether the logs and the snapshots end before the log that dataDir records as the newest. */
-  readonly isNewestLogMissing: boolean;
+  /** Whether all logs are gone, although dataDir records one that follows its snapshots. */
+  readonly areLogsDeleted: boolean;
   /** Null if the logs are in a dataDir that expects no ID. */
   readonly directory: DirectoryFacts | null;
   /** Null unless the member has shut down gracefully, and has not synchronized since. */
@@ -53,7 +53,7 @@ export const noFacts: LogFacts = {
   wasDirectoryMissing: false,
   hasSynced: false,
   hasDataFiles: false,
-  isNewestLogMissing: false,
+  areLogsDeleted: false,
   directory: null,
   shutdown: null,
 };
@@ -115,7 +115,7 @@ export function decideLogTrust(facts: LogFacts): LogVerdict {
     hasUnexpectedId && shutdown !== null && (shutdown.recoveredZxid ?? shutdown.zxid) < shutdown.zxid;
   if (isTrusted && endsEarly) writes.push("markLost");
   // A replacement does not become the expected directory here, in case the original is only mounted late.
-  const hasDeletedLogs = facts.isNewestLogMissing && facts.hasSynced && facts.hasDataFiles;
+  const hasDeletedLogs = facts.areLogsDeleted && facts.hasSynced && facts.hasDataFiles;
   const hasLostLogs = isTrusted && !hasDeletedLogs ? endsEarly : !endsAtShutdown;
   return { hasLostLogs, endsAtShutdown, canBackUp, finalSnapshot, writes };
 }

@@ -429,6 +429,11 @@ export class LogWriter {
     }
   }
 
+  /** The current or last file, and where its synced records end. Null if it has none yet. */
+  get syncedEnd(): { readonly path: string; readonly offset: number } | null {
+    return this.#syncedEndOffset === 0 ? null : { path: this.#path, offset: this.#syncedEndOffset };
+  }
+
   /** Rolls over to a new file once the buffered transactions have been written. */
   rollAfterPending(): void {
     if (this.#currentBlock.count > 0) this.#rollAfterZxid = this.#currentBlock.lastZxid;

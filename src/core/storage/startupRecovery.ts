@@ -2,9 +2,14 @@ import { formatHex, getCounter } from "../../../protocol/zxidAndHex.ts";
 import { assert } from "../../util/assert.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
+import { canStartEmpty, consumeInitializeFile, findInitializeDirs } from "./dbAutocreate.ts";
 import { formatRestoreHint, SnapshotError } from "./errors.ts";
-import { expectedDirectoryIdFileName, historyFileName, shutdownRecordFileName } from "./fileNames.ts";
+import {
+  directoryIdFileName,
+  expectedDirectoryIdFileName,
+  historyFileName,
+  shutdownRecordFileName,
+} from "./fileNames.ts";
 import {
   datasync,
   getFileSize,
@@ -245,7 +250,7 @@ export async function recover(
     ? findDataFiles(disk, dirs, options.datadirAutocreate)
     : logDirectory.findFiles(options.datadirAutocreate, isMember));
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
-  if (files.hasHistoryFile && !ignoresMarkerFiles) await checkHistoryFile(fileSystem, dirs, files, isMember);
+  if (files.hasHistoryFile && !ignoresMarkerFiles) await checkHistoryFile(fileSystem, dirs, files, options);
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
   const removeLog: LogRemover = async ({ name, zxid }) => {
     await logDirectory.beforeRemovingLogs(zxid - 1n);
@@ -345,8 +350,8 @@ export async function recover(
 }
 
 /**
- * Removes the identity of data that is gone. Throws if a standalone server finds data that was last served
- * with other voters, because they would never see its writes.
+ * Removes the identity of data that is gone. Throws if a server that would serve alone finds data that was
+ * last served with other voters, because they would never see its writes.
  *
  * DIFFERS: ZooKeeper starts, and acknowledges writes on its own.
  */
@@ -354,17 +359,18 @@ async function checkHistoryFile(
   fileSystem: FileSystem,
   dirs: StorageDirs,
   { snapshots, logs }: StorageFiles,
-  isMember: boolean,
+  { canSyncFromLeader = false, isSoleVoter = false }: RecoveryOptions,
 ): Promise<void> {
   const file = `${dirs.snapshots}/${historyFileName}`;
   if (snapshots.length + logs.length === 0) {
     await fileSystem.remove(file);
     return fileSystem.syncDirectory(dirs.snapshots);
   }
-  if (isMember || !(await readHistoryRecord(fileSystem, dirs.snapshots)).hasOtherVoters) return;
+  if (canSyncFromLeader && (!isSoleVoter || (await findInitializeDirs(fileSystem, dirs)).length > 0)) return;
+  if (!(await readHistoryRecord(fileSystem, dirs.snapshots)).hasOtherVoters) return;
   throw new ZabraError(
     `the data in ${dirs.snapshots} has been served by a member of an ensemble, but this server is ` +
-      "configured to run standalone, so the other members would never see its writes",
+      `configured to run ${canSyncFromLeader ? "as the only voter" : "standalone"}, so the other members would never see its writes`,
     "if this server is still a member, add the ensemble's server.N lines to the configuration. If it has " +
       `run standalone since, or is to leave the ensemble, delete ${file}`,
     { code: "MEMBER_DATA", file },
@@ -376,7 +382,8 @@ function createMissingLogsError(dirs: StorageDirs, lastZxid: bigint): ZabraError
   return new ZabraError(
     `${dirs.logs} lacks the logs that this server last wrote, so the writes after ` +
       `${formatHex(lastZxid)} may be missing`,
-    "mount the log volume, correct dataLogDir, or put the logs back. If the server last ran without that volume, unmount the " +
+    "mount the log volume, correct dataLogDir, or put the logs back. If you have moved all logs into that " +
+      `directory, delete ${dirs.logs}/${directoryIdFileName}. If the server last ran without that volume, unmount the ` +
       `volume instead. To start without those writes, create the file ${getParentDir(dirs.snapshots)}/initialize`,
     { code: "MISSING_LOGS" },
   );

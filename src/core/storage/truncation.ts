@@ -20,6 +20,7 @@ export async function truncateAfter(
   dirs: StorageDirs,
   maxJuteLength: number,
   zxid: bigint,
+  beforeRemoving?: () => Promise<void>,
 ): Promise<boolean> {
   const fileSystem = wrapDiskErrors(disk, "FAILED_DISK");
   const snapshots: DataFileEntry[] = [];
@@ -41,6 +42,7 @@ export async function truncateAfter(
       : await locateTxn(fileSystem, boundaryPath, maxJuteLength, zxid);
   const isRecoverable = location.isFound && snapshots.some((snapshot) => snapshot.zxid < zxid);
   if (!isRecoverable && !snapshots.some((snapshot) => snapshot.zxid === zxid)) return false;
+  await beforeRemoving?.();
   // Delete the newest file first and sync each deletion, so that a power failure leaves no gap in the logs.
   const laterFiles = [...snapshots, ...logs].filter((file) => file.zxid > zxid);
   for (const { dir, name } of laterFiles.sort((a, b) => Number(b.zxid - a.zxid))) {

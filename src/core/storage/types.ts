@@ -20,6 +20,8 @@ export interface RecoveryOptions {
    * automatically.
    */
   readonly isEmptyStartExpected?: boolean;
+  /** True for a member that lists no other voter, unless a reconfiguration has removed the others. */
+  readonly isSoleVoter?: boolean;
   /** True for a tool that only reads the data, and whose directories may differ from the server's. */
   readonly ignoresMarkerFiles?: boolean;
 }

@@ -238,13 +238,16 @@ export class TreeReader {
     return znodes;
   }
 
-  /** Whether a client has ever stored something here. A deleted znode leaves its zxid in its parent. */
+  /** Whether the tree has znodes or root data of clients. */
   get hasClientData(): boolean {
-    const isChanged = (ref: NodeRef): boolean =>
-      ref !== noNode && (this.getPzxid(ref) > 0n || this.getMzxid(ref) > 0n);
-    return (
-      this.nodes.size > initialPaths.length || ["", "/zookeeper"].some((path) => isChanged(this.find(path)))
-    );
+    const root = this.find("");
+    return this.nodes.size > initialPaths.length || (root !== noNode && this.getMzxid(root) > 0n);
+  }
+
+  /** Whether a client has ever created a znode. A deleted znode leaves its zxid in its parent. */
+  get hasHadClientData(): boolean {
+    const parents = ["", "/zookeeper"].map((path) => this.find(path));
+    return this.hasClientData || parents.some((ref) => ref !== noNode && this.getPzxid(ref) > 0n);
   }
 
   /** Returns the paths of up to `maxCount` znodes that clients have created, mostly the oldest ones. */

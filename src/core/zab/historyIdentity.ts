@@ -6,7 +6,7 @@ import type { HistoryId } from "../../../protocol/records/election.ts";
 import { getCounter, getEpoch, makeZxid } from "../../../protocol/zxidAndHex.ts";
 import { readValidEpochs } from "../storage/epochFiles.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
-import { readHistoryRecord, writeHistoryRecord } from "../storage/historyFile.ts";
+import { readHistoryRecord, writeHistoryRecord, type HistoryRecord } from "../storage/historyFile.ts";
 
 /** What a server knows about its own data. */
 export interface LocalHistory {
@@ -68,12 +68,14 @@ export async function identifyStandaloneData(
   dir: string,
   { lastZxid, hasClientData }: Omit<LocalHistory, "history">,
   random: () => number,
-): Promise<void> {
+): Promise<HistoryRecord> {
   const record = await readHistoryRecord(fileSystem, dir);
   const currentEpoch = (await readValidEpochs(fileSystem, dir))?.current ?? 0;
   const epoch = Math.max(currentEpoch, getEpoch(lastZxid));
   const ownHistory = currentEpoch <= record.epoch ? record.history : null;
-  if (ownHistory !== null && record.isCommitted && epoch <= record.epoch) return;
+  if (ownHistory !== null && record.isCommitted && epoch <= record.epoch) return record;
   const history = ownHistory ?? createHistoryId(lastZxid, hasClientData, getEpoch(lastZxid), random);
-  await writeHistoryRecord(fileSystem, dir, { history, epoch, isCommitted: true, hasOtherVoters: false });
+  const newRecord = { history, epoch, isCommitted: true, hasOtherVoters: false };
+  await writeHistoryRecord(fileSystem, dir, newRecord);
+  return newRecord;
 }

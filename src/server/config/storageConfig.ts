@@ -1,3 +1,4 @@
+import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { join } from "node:path";
 import type { ZnodeOptions } from "../../core/requests/writes/prepContext.ts";
 import type { StorageOptions } from "../../core/storage/diskStorage.ts";
@@ -85,7 +86,7 @@ interface StorageInput {
   readonly limits: LimitsConfig;
   readonly tree: ZnodeOptions;
   /** Null for a standalone server. */
-  readonly ensemble: object | null;
+  readonly ensemble: Membership | null;
 }
 
 /** Builds the `DiskStorage` options. */
@@ -102,6 +103,7 @@ export function buildStorageOptions({
     datadirAutocreate: disk.datadirAutocreate,
     dbAutocreate: disk.dbAutocreate,
     canSyncFromLeader: ensemble !== null,
+    isSoleVoter: isSoleVoter(ensemble),
     isEmptyStartExpected: disk.isAutoScaled === true,
     preAllocBytes: disk.preAllocSizeBytes,
     forceSync: disk.forceSync,
@@ -178,4 +180,15 @@ function readSnapshotCompression(settings: Settings): SnapshotCompression {
   if (method === "gz" || method === "snappy") return method;
   if (method !== "") settings.replaceInvalidValue(name, "", "must be gz, snappy or empty");
   return "none";
+}
+
+interface Membership {
+  readonly sid: bigint;
+  readonly config: QuorumConfig;
+}
+
+/** See `RecoveryOptions.isSoleVoter`. Only a reconfiguration gives a member list a version. */
+export function isSoleVoter(ensemble: Membership | null): boolean {
+  if (ensemble === null || ensemble.config.version !== 0n) return false;
+  return [...ensemble.config.votingMembers].every((sid) => sid === ensemble.sid);
 }

@@ -12,7 +12,7 @@ import { createSlicePacer } from "./snapshotPacing.ts";
 /* Modules needed only by a server with data directories. `runServer` loads them on demand. */
 
 export { nodeFileSystem as fileSystem } from "./nodeFileSystem.ts";
-export { identifyStandaloneData } from "../../core/zab/historyIdentity.ts";
+export { StateFiles } from "./stateFiles.ts";
 export { Autopurge } from "./autopurge.ts";
 export { DeletedFileMonitor } from "./deletedFileMonitor.ts";
 export { getFreeBytes, getDiskFullHint, describeFullVolume } from "./diskFullHints.ts";

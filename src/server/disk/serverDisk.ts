@@ -37,6 +37,7 @@ import type { DeletedFileMonitor } from "./deletedFileMonitor.ts";
 import type { LockHandle } from "./diskBackend.ts";
 import type { OpenLogs } from "./fsyncTiming.ts";
 import { monitorLoad } from "../runtime/limits/loadMonitor.ts";
+import type { StateFiles } from "./stateFiles.ts";
 import { SnapshotScheduler, type SnapshotSchedulerDeps } from "./snapshotScheduler.ts";
 
 /** The modules that a server needs to persist its data to disk. */
@@ -66,6 +67,8 @@ export class ServerDisk implements StorageListener {
   readonly #autopurge: Autopurge | null;
   /** Null for an in-memory server. */
   readonly deletedFileMonitor: DeletedFileMonitor | null;
+  /** Null for an in-memory server. */
+  readonly stateFiles: StateFiles | null;
   readonly #snapshotScheduler: SnapshotScheduler;
   readonly #diskBackend: DiskBackend | null;
   readonly #openLogs: OpenLogs | undefined;
@@ -117,10 +120,15 @@ export class ServerDisk implements StorageListener {
     this.#snapshotScheduler = new SnapshotScheduler(this.#createSchedulerDeps(), log);
     const getState = (): ZooKeeperServer | null =>
       lifecycle.hasFailed || stateMachines.core?.role.kind === "readOnly" ? null : stateMachines.core;
+    this.stateFiles = diskBackend && new diskBackend.StateFiles(config.disk.dataDir);
     this.deletedFileMonitor =
       diskBackend &&
       new diskBackend.DeletedFileMonitor(
-        async () => this.storage.replaceDeletedFiles?.(getState) ?? true,
+        async () => {
+          const isDone = (await this.storage.replaceDeletedFiles?.(getState)) ?? true;
+          if (isDone && getState() !== null) await this.stateFiles?.replaceDeletedFiles(stateMachines.peer);
+          return isDone;
+        },
         [config.disk.dataDir, config.disk.dataLogDir],
         // A member's directory also held its epochs, and the other members have its data.
         config.ensemble === null,
@@ -279,13 +287,6 @@ export class ServerDisk implements StorageListener {
     if ((data.recovery?.fileCount ?? 0) > maxAwaitedFileCount) return this.#measureInBackground();
     await this.storage.refreshSizes();
     this.#measuredMs = monotonicMs();
-  }
-
-  /** See `identifyStandaloneData`. */
-  async identifyStandaloneData({ tree, lastZxid }: LoadedData): Promise<void> {
-    const dir = `${this.#config.dataDir}/version-2`;
-    const data = { lastZxid, hasClientData: tree.hasClientData };
-    await this.#diskBackend?.identifyStandaloneData(this.#diskBackend.fileSystem, dir, data, Math.random);
   }
 
   /** Writes a snapshot of a standalone server whose logs have disappeared. */

@@ -44,13 +44,13 @@ export async function createDisk(fields: Fields): Promise<SimulatedDisk> {
     const record = { history, epoch, isCommitted: !fields.has("uncommitted-history"), hasOtherVoters: true };
     putText(`${dataDir}/${historyFileName}`, formatHistoryRecord(record));
   }
-  if (fields.has("deleted-log")) putText(`${dataDir}/newestLog`, formatLogName(zxid + 1n));
+  if (fields.has("deleted-log")) putText(`${dataDir}/newestLog`, formatLogName(makeZxid(getEpoch(zxid), 1)));
   const hasLostLogs = fields.has("lost-logs");
   const sessions = new Map(fields.has("session") ? [[1n, Number(fields.get("session"))]] : []);
   const source = emptyTree.createSnapshot(hasLostLogs ? zxid : 0n, sessions);
   await writeSnapshot(disk, dataDir, source, defaultStorageOptions.snapshot, async () => 100, createDeflater);
   if (hasLostLogs) putText(`${dataDir}/${expectedDirectoryIdFileName}`, "another directory");
-  if (hasLostLogs || getCounter(zxid) === 0) return disk;
+  if (hasLostLogs || fields.has("deleted-log") || getCounter(zxid) === 0) return disk;
   const logPath = `${dataDir}/${formatLogName(makeZxid(getEpoch(zxid), 1))}`;
   disk.putFile(logPath, encodeLog(zxid, fields.has("digest-mismatch")));
   if (fields.has("corrupt")) disk.flipBits(logPath, logHeaderBytes + 20, 1);

@@ -47,6 +47,7 @@ export class AccidentExercise {
     const paths = await this.#write(this.#ensemble, 1);
     const oldDisks = otherSids.map((sid) => this.#getProcess(sid).disk.crash(this.#random, true));
     paths.push(...(await this.#write(this.#ensemble, 1 + this.#random.nextInt(3))));
+    if (this.#random.chance(0.5)) await this.#deleteStateFiles(this.#getProcess(sparedSid));
     // Only a graceful shutdown tells the member that its last writes are committed.
     await this.#stop(sparedSid, this.accident === "old copies");
     for (const sid of otherSids) await this.#stop(sid, false);
@@ -101,6 +102,16 @@ export class AccidentExercise {
     const ensemble = new IdleEnsemble(this.#random.nextInt(2 ** 32), {}, dataDir);
     await this.#write(ensemble, 1 + this.#random.nextInt(8));
     return ensemble;
+  }
+
+  /** Deletes the small files of a running member, which writes them again. */
+  async #deleteStateFiles(process: SimulatedProcess): Promise<void> {
+    for (const name of [historyFileName, "acceptedEpoch", "currentEpoch"])
+      process.disk.eraseFile(`${dataDir}/${name}`);
+    check(process.peer?.hasHistoryFile === true, "a serving member has no identity");
+    process.handleInput(() => process.peer?.rewriteStateFiles());
+    this.#ensemble.time.schedule(0, () => undefined);
+    await this.#ensemble.advance(tickTimeMs);
   }
 
   async #override(sid: bigint): Promise<void> {

@@ -52,12 +52,11 @@ export class HistoryGuard {
     const { historyRecord, lastZxid, tree, dataLoss, unlistedObserver } = this.#data;
     if (unlistedObserver !== null) return "safe";
     const history = historyRecord.isCommitted ? historyRecord.history : null;
+    // A test znode that was deleted again must not keep a new standalone server from joining an ensemble.
+    const hasClientData = getEpoch(lastZxid) === 0 ? tree.hasClientData : tree.hasHadClientData;
     // An operator may still recover corrupt files, or mount the logs.
     const hasHiddenData = history !== null && (dataLoss === "corrupt" || dataLoss === "lostLogs");
-    return compareHistories(
-      { history, lastZxid, hasClientData: hasHiddenData || tree.hasClientData },
-      remote,
-    );
+    return compareHistories({ history, lastZxid, hasClientData: hasHiddenData || hasClientData }, remote);
   }
 
   // ---- elections ------------------------------------------------------------------------------------
@@ -167,6 +166,11 @@ export class HistoryGuard {
     if (this.#data.unlistedObserver === null) this.#store({ isCommitted: true, hasOtherVoters });
   }
 
+  /** Writes the record again after another process has deleted its file. */
+  rewriteRecord(): void {
+    if (this.#data.unlistedObserver === null) this.#io.disk.writeHistoryRecord(this.#data.historyRecord);
+  }
+
   #update(changes: Partial<HistoryRecord>): HistoryRecord | null {
     const previousText = formatHistoryRecord(this.#data.historyRecord);
     const record = { ...this.#data.historyRecord, ...changes };
@@ -216,10 +220,10 @@ export class HistoryGuard {
     this.#io.disk.copyCurrentData(lastZxid, (dir) =>
       this.#io.report(
         "warn",
-        `the leader's data replaces transactions that it may never have had, so this server has copied its ` +
-          `data up to ${formatHex(lastZxid)} to ${dir}. That is harmless if this server was the leader and ` +
-          "stopped before they were committed. Otherwise, the other members have lost acknowledged writes, " +
-          `which zabra restore ${dir} shows and can bring back. Delete the copy when you no longer need it`,
+        `this server cannot verify that the leader has all of its transactions, so it has copied its data up to ` +
+          `${formatHex(lastZxid)} to ${dir}. This can happen without a loss, as during a migration or an upgrade. ` +
+          `Only if clients miss acknowledged writes, zabra restore ${dir} shows the differences and can bring ` +
+          "them back. Delete the copy when you no longer need it",
       ),
     );
   }

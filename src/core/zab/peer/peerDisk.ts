@@ -133,6 +133,14 @@ export class PeerDisk {
     });
   }
 
+  /** Writes both epochs again, as they are once the earlier operations have completed. */
+  rewriteEpochs(): void {
+    this.#enqueue(async () => {
+      for (const kind of ["accepted", "current"] as const)
+        await writeEpoch(this.#fileSystem, this.#options.dir, kind, this.#data.epochs[kind]);
+    });
+  }
+
   writeHistoryRecord(record: HistoryRecord): void {
     this.#enqueue(() => writeHistoryRecord(this.#fileSystem, this.#options.dir, record));
   }

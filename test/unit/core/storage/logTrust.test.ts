@@ -40,7 +40,7 @@ const allFacts = combine<LogFacts>({
   wasDirectoryMissing: booleans,
   hasSynced: booleans,
   hasDataFiles: booleans,
-  isNewestLogMissing: [false],
+  areLogsDeleted: [false],
   directory: [null, ...directories],
   shutdown: [null, ...shutdowns],
 });
@@ -126,8 +126,8 @@ describe("decideLogTrust", () => {
     }
   }).timeout(20_000);
 
-  it("distrusts data that ends before the recorded log, unless it reaches the shutdown", () => {
-    const facts = { ...noFacts, hasSynced: true, hasDataFiles: true, isNewestLogMissing: true };
+  it("distrusts data whose logs were deleted, unless it reaches the shutdown", () => {
+    const facts = { ...noFacts, hasSynced: true, hasDataFiles: true, areLogsDeleted: true };
     const shutdown = { zxid: shutdownZxid, hasFinalSnapshot: false, recoveredZxid: shutdownZxid };
     const variants = [{}, { shutdown }, { hasSynced: false }, { hasDataFiles: false }];
     const verdicts = variants.map((variant) => decideLogTrust({ ...facts, ...variant }).hasLostLogs);

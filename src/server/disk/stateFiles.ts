@@ -1,0 +1,44 @@
+import { access } from "node:fs/promises";
+import { join } from "node:path";
+import type { StartupData } from "../../core/requests/maintenance/startupData.ts";
+import { historyFileName } from "../../core/storage/fileNames.ts";
+import { writeHistoryRecord, type HistoryRecord } from "../../core/storage/historyFile.ts";
+import { identifyStandaloneData } from "../../core/zab/historyIdentity.ts";
+import type { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
+import { getErrorCode } from "../../util/errorInspection.ts";
+import { nodeFileSystem } from "./nodeFileSystem.ts";
+
+/** Maintains the identity and the epoch files, which a cleanup of old files can delete. */
+export class StateFiles {
+  readonly #dir: string;
+  #standaloneRecord: HistoryRecord | null = null;
+
+  constructor(dataDir: string) {
+    this.#dir = join(dataDir, "version-2");
+  }
+
+  /** See `identifyStandaloneData`. */
+  async identifyStandaloneData({ tree, lastZxid }: StartupData): Promise<void> {
+    const data = { lastZxid, hasClientData: tree.hasClientData };
+    this.#standaloneRecord = await identifyStandaloneData(nodeFileSystem, this.#dir, data, Math.random);
+  }
+
+  /** Writes the files again if another process has deleted one. `peer` is null on a standalone server. */
+  async replaceDeletedFiles(peer: QuorumPeer | null): Promise<void> {
+    const epochNames = peer === null ? [] : ["acceptedEpoch", "currentEpoch"];
+    const names = peer?.hasHistoryFile === false ? epochNames : [historyFileName, ...epochNames];
+    const areMissing = await Promise.all(names.map((name) => this.#isMissing(name)));
+    if (!areMissing.includes(true) || (await this.#isMissing("."))) return;
+    if (peer !== null) peer.rewriteStateFiles();
+    // The next check tries again, and a missing identity endangers no write.
+    else if (this.#standaloneRecord !== null)
+      await writeHistoryRecord(nodeFileSystem, this.#dir, this.#standaloneRecord).catch(() => undefined);
+  }
+
+  #isMissing(name: string): Promise<boolean> {
+    return access(join(this.#dir, name)).then(
+      () => false,
+      (error: unknown) => getErrorCode(error) === "ENOENT",
+    );
+  }
+}
