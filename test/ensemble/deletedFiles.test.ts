@@ -5,6 +5,7 @@ import {
   readdirSync,
   renameSync,
   rmSync,
+  statSync,
   symlinkSync,
   truncateSync,
 } from "node:fs";
@@ -94,6 +95,14 @@ describe("a running standalone server whose files are deleted", function () {
       await server.stop();
       expect(await readCopy(dataDir)).to.include.members(names);
     });
+
+  it("keeps its writes if its snapshot and its identity are emptied", async () => {
+    const names = await writeUntil(server.connectString, () => true);
+    for (const name of ["snapshot.0", "historyId"]) truncateSync(join(dataDir, "version-2", name));
+    await server.stop();
+    expect(statSync(join(dataDir, "version-2/historyId")).size).to.be.above(0);
+    expect(await readCopy(dataDir)).to.include.members(names);
+  });
 
   it("writes its identity again", async () => {
     deleteFiles(dataDir, "historyId");

@@ -3,7 +3,7 @@ import { basename, join, resolve } from "node:path";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { compareStorageDirs } from "../../node/sameDirectory.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import { isSoleVoter } from "../../server/config/storageConfig.ts";
+import { getSoleVoterConfigVersion } from "../../server/config/storageConfig.ts";
 import { loadConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { selectStores } from "../../server/tls/keyStore.ts";
@@ -106,8 +106,8 @@ export interface DataLocation {
    * leader.
    */
   readonly isMember: boolean;
-  /** See `RecoveryOptions.isSoleVoter`. */
-  readonly isSoleVoter?: boolean;
+  /** See `RecoveryOptions.soleVoterConfigVersion`. */
+  readonly soleVoterConfigVersion?: bigint | null;
   /** Maximum record length in bytes, including the extra size allowed beyond jute.maxbuffer. */
   readonly maxJuteLength: number;
   /**
@@ -141,7 +141,7 @@ export function getLocationFromConfig(config: ServerConfig, args: string): DataL
   return {
     ...getDataDirs(disk.dataDir, disk.dataLogDir),
     isMember: ensemble !== null,
-    isSoleVoter: isSoleVoter(ensemble),
+    soleVoterConfigVersion: getSoleVoterConfigVersion(ensemble),
     maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
     maxBuffer: { bytes: limits.juteMaxBufferBytes, isKnown: true },
     trustEmptySnapshot: disk.snapshotTrustEmpty,

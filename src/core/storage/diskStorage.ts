@@ -6,15 +6,15 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { stageFile } from "./atomicFile.ts";
 import { CatchUpReader } from "./catchUpReader.ts";
 import { SnapshotCanceledError } from "./errors.ts";
-import { formatSnapshotName, parseLogName, parseSnapshotName } from "./fileNames.ts";
+import { formatSnapshotName, parseLogName, parseSnapshotName, unusedFilePrefix } from "./fileNames.ts";
 import { datasync, writeAt, type FileSystem } from "./fileSystem.ts";
 import { formatFinalSnapshotName, omitSyncs, recordShutdown } from "./finalSnapshot.ts";
 import { findDataFiles, listExistingDir, type LogFile, type StorageDirs } from "./findDataFiles.ts";
 import { LogDirectory } from "./logDirectoryId.ts";
-import { inspectWrittenLog } from "./logReader.ts";
 import { LogWriter } from "./logWriter.ts";
 import { purgeDataDirs } from "./purge.ts";
 import { copyCurrentData, replaceCorruptData } from "./quarantineCorruptData.ts";
+import { ReplacedFileDetector, type LogEnd } from "./replacedFiles.ts";
 import { SnapshotTrigger, type SnapshotTriggerOptions } from "./snapCountTrigger.ts";
 import type { Inflater } from "./snapshotReader.ts";
 import {
@@ -62,7 +62,7 @@ export interface StorageOptions extends SnapshotTriggerOptions {
   /** See `RecoveryOptions`. */
   readonly canSyncFromLeader?: boolean;
   readonly isEmptyStartExpected?: boolean;
-  readonly isSoleVoter?: boolean;
+  readonly soleVoterConfigVersion?: bigint | null;
   readonly preAllocBytes: number;
   readonly forceSync: boolean;
   readonly txnLogSizeLimitBytes: number;
@@ -184,6 +184,7 @@ export class DiskStorage implements ServerStorage {
   readonly #deps: StorageDeps;
   readonly #listener: StorageListener;
   readonly #catchUpReaders = new Set<CatchUpReader>();
+  readonly #replacedFileDetector: ReplacedFileDetector;
   #logWriter: LogWriter;
   readonly #snapshotTrigger: SnapshotTrigger;
   #pendingSnapshot: Promise<void> | null = null;
@@ -211,6 +212,7 @@ export class DiskStorage implements ServerStorage {
     this.#deps = deps;
     this.#listener = listener;
     this.logDirectory = new LogDirectory(deps.fileSystem, options.dirs, deps.random);
+    this.#replacedFileDetector = new ReplacedFileDetector(deps.fileSystem);
     this.#snapshotTrigger = new SnapshotTrigger(options, deps.random);
     this.#logWriter = this.#createLogWriter();
   }
@@ -278,6 +280,7 @@ export class DiskStorage implements ServerStorage {
     void this.#waitForSnapshots();
     this.#releaseLog();
     await this.#logWriter.close();
+    this.#replacedFileDetector.onLogClosed();
     const { lastZxid } = this.#logWriter;
     this.#logWriter = this.#createLogWriter();
     this.#logWriter.baseZxid = lastZxid;
@@ -322,14 +325,17 @@ export class DiskStorage implements ServerStorage {
     const { fileSystem } = this.#deps;
     const { dirs } = this.#options;
     const snapshotEntries = (await fileSystem.list(dirs.snapshots, false)) ?? [];
-    if (!snapshotEntries.some(({ name }) => parseSnapshotName(name)?.zxid === snapshotZxid)) return true;
+    const snapshot = snapshotEntries.find(({ name }) => parseSnapshotName(name)?.zxid === snapshotZxid);
+    const detector = this.#replacedFileDetector;
+    if (snapshot === undefined || !(await detector.isSnapshotIntact(`${dirs.snapshots}/${snapshot.name}`)))
+      return true;
     if (neededLogs.length === 0) return false;
     const logEntries =
       dirs.logs === dirs.snapshots ? snapshotEntries : ((await fileSystem.list(dirs.logs, false)) ?? []);
     const logNames = new Set(logEntries.map(({ name }) => name));
     if (neededLogs.some(({ name }) => !logNames.has(name))) return true;
     const { syncedEnd } = this.#logWriter;
-    return syncedEnd !== null && (await inspectWrittenLog(fileSystem, syncedEnd)) !== "intact";
+    return syncedEnd !== null && !(await detector.isLogIntact(syncedEnd));
   }
 
   /**
@@ -363,21 +369,20 @@ export class DiskStorage implements ServerStorage {
     if (!(hold.isReached || logWriter.pendingCount === 0) || state.lastProcessedZxid < lastZxid) return false;
     await this.#writeSnapshot(state.createSnapshotSource(), "required");
     if (this.#logHold !== hold) return true;
-    const { fileSystem } = this.#deps;
-    const { syncedEnd } = logWriter;
-    // Startup would take an emptied log for a corrupt one.
-    if (
-      syncedEnd !== null &&
-      (await inspectWrittenLog(fileSystem, syncedEnd).catch(() => null)) === "emptied"
-    ) {
-      await fileSystem.remove(syncedEnd.path);
-      await fileSystem.syncDirectory(this.#options.dirs.logs);
-    }
+    await this.#setAsideIfReplaced(logWriter.syncedEnd);
     this.#neededLogs = [];
     // If this fails, the log writer examines the directory before it creates a log there.
     await this.logDirectory.markComplete(true).catch(() => undefined);
     this.#releaseLog();
     return true;
+  }
+
+  /** Renames a log that another process has changed, because startup would take it for a corrupt one. */
+  async #setAsideIfReplaced(end: LogEnd | null): Promise<void> {
+    if (end === null || (await this.#replacedFileDetector.isLogIntact(end).catch(() => true))) return;
+    const { fileSystem } = this.#deps;
+    await fileSystem.rename(end.path, end.path.replace(/[^/]+$/, `${unusedFilePrefix}$&`));
+    await fileSystem.syncDirectory(this.#options.dirs.logs);
   }
 
   #releaseLog(): void {
@@ -621,6 +626,7 @@ export class DiskStorage implements ServerStorage {
     const isNewFile = writtenSnapshot !== null && zxid !== this.#snapshotZxid;
     if (writtenSnapshot !== null) {
       this.#snapshotZxid = zxid;
+      this.#replacedFileDetector.onSnapshotWritten();
       this.#snapshotTrigger.onSnapshotWritten(writtenSnapshot.uncompressedBytes);
     }
     if (isNewFile) this.#snapshotBytes += writtenSnapshot.bytes;

@@ -43,8 +43,8 @@ export const newestLogFileName = "newestLog";
 export const historyFileName = "historyId";
 /** See `finalSnapshot.ts`. */
 export const finalSnapshotPrefix = "finalSnapshot.";
-/** Precedes the regular name of a final snapshot that startup has kept for the operator. */
-export const unusedSnapshotPrefix = "unused-";
+/** Precedes the regular name of a snapshot or log that the server has kept only for the operator. */
+export const unusedFilePrefix = "unused-";
 /**
  * Name of the file that holds a member's last zxid at a graceful shutdown. ZooKeeper and every Zabra release
  * write currentEpoch through this name whenever they synchronize, so the record never outlives that zxid.

@@ -14,7 +14,7 @@ import {
   finalSnapshotPrefix,
   formatSnapshotName,
   shutdownRecordFileName,
-  unusedSnapshotPrefix,
+  unusedFilePrefix,
 } from "./fileNames.ts";
 import { hasErrorCode, type FileSystem } from "./fileSystem.ts";
 import type { SnapshotFile, StorageDirs, StorageFiles } from "./findDataFiles.ts";
@@ -94,13 +94,13 @@ export async function consumeFinalSnapshot(
   const regularName = formatSnapshotName(snapshot.zxid, "none");
   if (snapshot.name === recovery.loadedName) return fileSystem.rename(path, `${dir}/${regularName}`);
   if (snapshot.zxid <= recovery.lastZxid) return fileSystem.remove(path);
-  await fileSystem.rename(path, `${dir}/${unusedSnapshotPrefix}${regularName}`);
+  await fileSystem.rename(path, `${dir}/${unusedFilePrefix}${regularName}`);
   const reason =
     `the data ends at ${formatHex(recovery.lastZxid)}, but this server had transactions up to ` +
     `${formatHex(snapshot.zxid)} when it shut down`;
   const advice =
     `unless you removed them on purpose, check dataLogDir. They are also in the snapshot ${path}, which ` +
-    `startup renames to ${unusedSnapshotPrefix}${regularName}. To recover them, rename it to ${regularName} while the server ` +
+    `startup renames to ${unusedFilePrefix}${regularName}. To recover them, rename it to ${regularName} while the server ` +
     "is stopped, before the ensemble accepts new writes";
   listener.warn(`${reason}; ${advice}`, { code: "MISSING_DATA", reason, advice });
 }

@@ -18,40 +18,45 @@ export interface HistoryRecord {
   readonly epoch: number;
   /** Whether this server has served clients with `history`, which a quorum had then stored or inherited. */
   readonly isCommitted: boolean;
-  /** Whether this server last served clients with other voters. */
-  readonly hasOtherVoters: boolean;
+  /** The version of the member list if this server last served clients with other voters; otherwise null. */
+  readonly sharedConfigVersion: bigint | null;
 }
 
 export const noHistoryRecord: HistoryRecord = {
   history: null,
   epoch: 0,
   isCommitted: false,
-  hasOtherVoters: false,
+  sharedConfigVersion: null,
 };
 
-export function formatHistoryRecord({ history, epoch, isCommitted, hasOtherVoters }: HistoryRecord): string {
+export function formatHistoryRecord(record: HistoryRecord): string {
+  const { history, epoch, isCommitted, sharedConfigVersion } = record;
   const identity =
     history === null
       ? ""
       : `id=${formatHex(history.id)}\nbaseZxid=${formatHex(history.baseZxid)}\n` +
         `firstEpoch=${history.firstEpoch}\nepoch=${epoch}\ncommitted=${isCommitted}\n`;
-  return `${identity}otherVoters=${hasOtherVoters}\n`;
+  return `${identity}otherVoters=${sharedConfigVersion === null ? "none" : formatHex(sharedConfigVersion)}\n`;
 }
 
 /** Reads the record. An identity that is missing or invalid is unknown, and other keys are ignored. */
 export async function readHistoryRecord(disk: FileSystem, directory: string): Promise<HistoryRecord> {
   const text = (await readTextFile(wrapDiskErrors(disk, "DISK_FAULT"), directory, historyFileName)) ?? "";
-  const hasOtherVoters = /^otherVoters=true$/m.test(text);
-  const [id, baseZxid, firstEpoch, epoch] = ["id", "baseZxid", "firstEpoch", "epoch"].map(
-    (key) => new RegExp(`^${key}=(0x[0-7]?[\\da-f]{1,15}|\\d{1,10})$`, "m").exec(text)?.[1],
-  );
+  const [id, baseZxid, firstEpoch, epoch, version] = [
+    "id",
+    "baseZxid",
+    "firstEpoch",
+    "epoch",
+    "otherVoters",
+  ].map((key) => new RegExp(`^${key}=(0x[0-7]?[\\da-f]{1,15}|\\d{1,10})$`, "m").exec(text)?.[1]);
+  const sharedConfigVersion = version === undefined ? null : BigInt(version);
   if (id === undefined || baseZxid === undefined || firstEpoch === undefined || epoch === undefined)
-    return { ...noHistoryRecord, hasOtherVoters };
+    return { ...noHistoryRecord, sharedConfigVersion };
   return {
     history: { id: BigInt(id), baseZxid: BigInt(baseZxid), firstEpoch: Number(firstEpoch) },
     epoch: Number(epoch),
     isCommitted: /^committed=true$/m.test(text),
-    hasOtherVoters,
+    sharedConfigVersion,
   };
 }
 

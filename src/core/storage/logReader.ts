@@ -627,23 +627,3 @@ class ReadWindow {
     this.end += bytesRead;
   }
 }
-
-/**
- * Checks whether the file at a log's path still has the records that end at `offset`. The writer notices
- * nothing if another process truncates the file, or puts a copy in its place.
- */
-export async function inspectWrittenLog(
-  fileSystem: FileSystem,
-  { path, offset }: { readonly path: string; readonly offset: number },
-): Promise<"intact" | "stale" | "emptied"> {
-  const file = await fileSystem.open(path, "r");
-  try {
-    const [firstByte, lastByte] = [new Uint8Array(1), new Uint8Array(1)];
-    await file.read(firstByte, 1, 0);
-    await file.read(lastByte, 1, offset - 1);
-    if (firstByte[0] === 0) return "emptied";
-    return lastByte[0] === endOfRecordMarker ? "intact" : "stale";
-  } finally {
-    await file.close();
-  }
-}

@@ -15,6 +15,7 @@ import {
   writeLogHeader,
 } from "./logFormat.ts";
 import { encodePreviousZxid } from "./logGapsAndDuplicates.ts";
+import type { LogEnd } from "./replacedFiles.ts";
 
 /**
  * Buffer size of a long-lived block, enough for 1,000 writes of 1 KB. Unused pages take no physical memory.
@@ -430,7 +431,7 @@ export class LogWriter {
   }
 
   /** The current or last file, and where its synced records end. Null if it has none yet. */
-  get syncedEnd(): { readonly path: string; readonly offset: number } | null {
+  get syncedEnd(): LogEnd | null {
     return this.#syncedEndOffset === 0 ? null : { path: this.#path, offset: this.#syncedEndOffset };
   }
 

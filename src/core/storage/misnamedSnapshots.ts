@@ -4,7 +4,7 @@ import {
   formatSnapshotName,
   isDataFile,
   parseSnapshotName,
-  unusedSnapshotPrefix,
+  unusedFilePrefix,
 } from "./fileNames.ts";
 import type { FileSystem } from "./fileSystem.ts";
 import type { SnapshotFile } from "./findDataFiles.ts";
@@ -57,7 +57,7 @@ export async function findMisnamedSnapshot(fileSystem: FileSystem, dir: string):
       !isDataFile(name) &&
       !name.endsWith(".tmp") &&
       !name.startsWith(finalSnapshotPrefix) &&
-      !name.startsWith(unusedSnapshotPrefix),
+      !name.startsWith(unusedFilePrefix),
   );
   for (const { name } of candidates.slice(0, maxInspectedFiles)) {
     const file = await fileSystem.open(`${dir}/${name}`, "r");

@@ -359,15 +359,18 @@ async function checkHistoryFile(
   fileSystem: FileSystem,
   dirs: StorageDirs,
   { snapshots, logs }: StorageFiles,
-  { canSyncFromLeader = false, isSoleVoter = false }: RecoveryOptions,
+  { canSyncFromLeader = false, soleVoterConfigVersion = null }: RecoveryOptions,
 ): Promise<void> {
   const file = `${dirs.snapshots}/${historyFileName}`;
   if (snapshots.length + logs.length === 0) {
     await fileSystem.remove(file);
     return fileSystem.syncDirectory(dirs.snapshots);
   }
-  if (canSyncFromLeader && (!isSoleVoter || (await findInitializeDirs(fileSystem, dirs)).length > 0)) return;
-  if (!(await readHistoryRecord(fileSystem, dirs.snapshots)).hasOtherVoters) return;
+  if (canSyncFromLeader && soleVoterConfigVersion === null) return;
+  const { sharedConfigVersion } = await readHistoryRecord(fileSystem, dirs.snapshots);
+  // A later version is a reconfiguration that has removed the other voters.
+  if (sharedConfigVersion === null || (soleVoterConfigVersion ?? 0n) > sharedConfigVersion) return;
+  if (canSyncFromLeader && (await findInitializeDirs(fileSystem, dirs)).length > 0) return;
   throw new ZabraError(
     `the data in ${dirs.snapshots} has been served by a member of an ensemble, but this server is ` +
       `configured to run ${canSyncFromLeader ? "as the only voter" : "standalone"}, so the other members would never see its writes`,
@@ -379,12 +382,15 @@ async function checkHistoryFile(
 
 /** DIFFERS: ZooKeeper serves the last snapshot. */
 function createMissingLogsError(dirs: StorageDirs, lastZxid: bigint): ZabraError {
+  const findLogsHint =
+    dirs.logs === dirs.snapshots
+      ? "put the logs back, or set dataLogDir to their directory"
+      : "mount the log volume, or correct dataLogDir. If you have moved all logs into that directory, delete " +
+        `${dirs.logs}/${directoryIdFileName}. If the server last ran without that volume, unmount the volume instead`;
   return new ZabraError(
     `${dirs.logs} lacks the logs that this server last wrote, so the writes after ` +
       `${formatHex(lastZxid)} may be missing`,
-    "mount the log volume, correct dataLogDir, or put the logs back. If you have moved all logs into that " +
-      `directory, delete ${dirs.logs}/${directoryIdFileName}. If the server last ran without that volume, unmount the ` +
-      `volume instead. To start without those writes, create the file ${getParentDir(dirs.snapshots)}/initialize`,
+    `${findLogsHint}. To start without those writes, create the file ${getParentDir(dirs.snapshots)}/initialize`,
     { code: "MISSING_LOGS" },
   );
 }
@@ -512,7 +518,10 @@ function warnIfLogsLost(
     "the volume. If you moved all of the logs to that directory, stop the server and delete " +
     `${dirs.snapshots}/${expectedDirectoryIdFileName}. If the logs are gone, start all members: this member ` +
     "votes as if it had no data until it has synced with a leader";
-  const advice = `stop the server and mount the log volume if it is not mounted${hasLostLogs && isMember ? memberAdvice : ""}`;
+  const advice =
+    dirs.logs === dirs.snapshots
+      ? "if the logs still exist, stop the server and put them back, or set dataLogDir to their directory"
+      : `stop the server and mount the log volume if it is not mounted${hasLostLogs && isMember ? memberAdvice : ""}`;
   listener.warn(`${reason}. The transactions logged after that snapshot are missing; ${advice}`, {
     code: "MISSING_DATA",
     reason,

@@ -20,8 +20,8 @@ export interface RecoveryOptions {
    * automatically.
    */
   readonly isEmptyStartExpected?: boolean;
-  /** True for a member that lists no other voter, unless a reconfiguration has removed the others. */
-  readonly isSoleVoter?: boolean;
+  /** The version of the member list if it has no other voter. */
+  readonly soleVoterConfigVersion?: bigint | null;
   /** True for a tool that only reads the data, and whose directories may differ from the server's. */
   readonly ignoresMarkerFiles?: boolean;
 }

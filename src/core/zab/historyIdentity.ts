@@ -75,7 +75,7 @@ export async function identifyStandaloneData(
   const ownHistory = currentEpoch <= record.epoch ? record.history : null;
   if (ownHistory !== null && record.isCommitted && epoch <= record.epoch) return record;
   const history = ownHistory ?? createHistoryId(lastZxid, hasClientData, getEpoch(lastZxid), random);
-  const newRecord = { history, epoch, isCommitted: true, hasOtherVoters: false };
+  const newRecord = { history, epoch, isCommitted: true, sharedConfigVersion: null };
   await writeHistoryRecord(fileSystem, dir, newRecord);
   return newRecord;
 }

@@ -103,7 +103,7 @@ export function buildStorageOptions({
     datadirAutocreate: disk.datadirAutocreate,
     dbAutocreate: disk.dbAutocreate,
     canSyncFromLeader: ensemble !== null,
-    isSoleVoter: isSoleVoter(ensemble),
+    soleVoterConfigVersion: getSoleVoterConfigVersion(ensemble),
     isEmptyStartExpected: disk.isAutoScaled === true,
     preAllocBytes: disk.preAllocSizeBytes,
     forceSync: disk.forceSync,
@@ -187,8 +187,9 @@ interface Membership {
   readonly config: QuorumConfig;
 }
 
-/** See `RecoveryOptions.isSoleVoter`. Only a reconfiguration gives a member list a version. */
-export function isSoleVoter(ensemble: Membership | null): boolean {
-  if (ensemble === null || ensemble.config.version !== 0n) return false;
-  return [...ensemble.config.votingMembers].every((sid) => sid === ensemble.sid);
+/** See `RecoveryOptions.soleVoterConfigVersion`. */
+export function getSoleVoterConfigVersion(ensemble: Membership | null): bigint | null {
+  if (ensemble === null) return null;
+  const { votingMembers, version } = ensemble.config;
+  return [...votingMembers].every((sid) => sid === ensemble.sid) ? version : null;
 }

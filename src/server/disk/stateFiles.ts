@@ -1,4 +1,4 @@
-import { access } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { StartupData } from "../../core/requests/maintenance/startupData.ts";
 import { historyFileName } from "../../core/storage/fileNames.ts";
@@ -23,7 +23,7 @@ export class StateFiles {
     this.#standaloneRecord = await identifyStandaloneData(nodeFileSystem, this.#dir, data, Math.random);
   }
 
-  /** Writes the files again if another process has deleted one. `peer` is null on a standalone server. */
+  /** Writes the files again if one was deleted or emptied. `peer` is null on a standalone server. */
   async replaceDeletedFiles(peer: QuorumPeer | null): Promise<void> {
     const epochNames = peer === null ? [] : ["acceptedEpoch", "currentEpoch"];
     const names = peer?.hasHistoryFile === false ? epochNames : [historyFileName, ...epochNames];
@@ -36,8 +36,8 @@ export class StateFiles {
   }
 
   #isMissing(name: string): Promise<boolean> {
-    return access(join(this.#dir, name)).then(
-      () => false,
+    return stat(join(this.#dir, name)).then(
+      (stats) => stats.isFile() && stats.size === 0,
       (error: unknown) => getErrorCode(error) === "ENOENT",
     );
   }

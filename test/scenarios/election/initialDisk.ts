@@ -41,7 +41,12 @@ export async function createDisk(fields: Fields): Promise<SimulatedDisk> {
     const baseZxid = parseZxid(fields.get("base") ?? "0:0");
     const history = { id: BigInt(fields.get("history") ?? 0), baseZxid, firstEpoch: getEpoch(baseZxid) + 1 };
     const epoch = Number(fields.get("history-epoch") ?? currentEpoch);
-    const record = { history, epoch, isCommitted: !fields.has("uncommitted-history"), hasOtherVoters: true };
+    const record = {
+      history,
+      epoch,
+      isCommitted: !fields.has("uncommitted-history"),
+      sharedConfigVersion: 0n,
+    };
     putText(`${dataDir}/${historyFileName}`, formatHistoryRecord(record));
   }
   if (fields.has("deleted-log")) putText(`${dataDir}/newestLog`, formatLogName(makeZxid(getEpoch(zxid), 1)));

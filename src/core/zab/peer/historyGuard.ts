@@ -8,6 +8,7 @@ import { formatHex, getCounter, getEpoch } from "../../../../protocol/zxidAndHex
 import { formatServerList } from "../../metrics/healthChecks.ts";
 import type { EpochKind } from "../../storage/epochFiles.ts";
 import { formatHistoryRecord, type HistoryRecord } from "../../storage/historyFile.ts";
+import type { ElectionConfig } from "../election/types.ts";
 import { compareHistories, createHistoryId, getEndZxid, type HistoryRelation } from "../historyIdentity.ts";
 import { readTxnTime } from "../packetCodec.ts";
 import type { LeaderAdmission } from "../roleInterfaces.ts";
@@ -162,8 +163,9 @@ export class HistoryGuard {
   }
 
   /** Called when this member starts serving clients, and when it activates a configuration afterward. */
-  onServing(hasOtherVoters: boolean): void {
-    if (this.#data.unlistedObserver === null) this.#store({ isCommitted: true, hasOtherVoters });
+  onServing({ votingMembers, version }: ElectionConfig, localSid: bigint): void {
+    const sharedConfigVersion = [...votingMembers].some((sid) => sid !== localSid) ? version : null;
+    if (this.#data.unlistedObserver === null) this.#store({ isCommitted: true, sharedConfigVersion });
   }
 
   /** Writes the record again after another process has deleted its file. */

@@ -32,8 +32,8 @@ export async function loadPeerData(
   const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
   data.repairTimesMs = await readRepairTimes(fileSystem, dir);
   const record = await readHistoryRecord(fileSystem, dir);
-  const { hasOtherVoters } = record;
-  data.historyRecord = epochs.current <= record.epoch ? record : { ...noHistoryRecord, hasOtherVoters };
+  const { sharedConfigVersion } = record;
+  data.historyRecord = epochs.current <= record.epoch ? record : { ...noHistoryRecord, sharedConfigVersion };
   data.hasOverride = recovery?.hasOverride ?? false;
   if (recovery?.hasLostLogs === true) data.markLogsLost();
   if (corruption !== null) data.discard(corruption);
