@@ -87,6 +87,8 @@ export const HistoryId = record("HistoryId", {
   baseZxid: long,
   /** The epoch of the history's first own transaction. */
   firstEpoch: int,
+  /** The ctime of the oldest znode in the inherited data, or 0 if it has none. */
+  originTimeMs: long,
 });
 export type HistoryId = Infer<typeof HistoryId>;
 

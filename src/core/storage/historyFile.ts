@@ -35,25 +35,32 @@ export function formatHistoryRecord(record: HistoryRecord): string {
     history === null
       ? ""
       : `id=${formatHex(history.id)}\nbaseZxid=${formatHex(history.baseZxid)}\n` +
-        `firstEpoch=${history.firstEpoch}\nepoch=${epoch}\ncommitted=${isCommitted}\n`;
+        `firstEpoch=${history.firstEpoch}\noriginTime=${history.originTimeMs}\n` +
+        `epoch=${epoch}\ncommitted=${isCommitted}\n`;
   return `${identity}otherVoters=${sharedConfigVersion === null ? "none" : formatHex(sharedConfigVersion)}\n`;
 }
 
 /** Reads the record. An identity that is missing or invalid is unknown, and other keys are ignored. */
 export async function readHistoryRecord(disk: FileSystem, directory: string): Promise<HistoryRecord> {
   const text = (await readTextFile(wrapDiskErrors(disk, "DISK_FAULT"), directory, historyFileName)) ?? "";
-  const [id, baseZxid, firstEpoch, epoch, version] = [
+  const [id, baseZxid, firstEpoch, epoch, version, originTime = "0"] = [
     "id",
     "baseZxid",
     "firstEpoch",
     "epoch",
     "otherVoters",
-  ].map((key) => new RegExp(`^${key}=(0x[0-7]?[\\da-f]{1,15}|\\d{1,10})$`, "m").exec(text)?.[1]);
+    "originTime",
+  ].map((key) => new RegExp(`^${key}=(0x[0-7]?[\\da-f]{1,15}|\\d{1,16})$`, "m").exec(text)?.[1]);
   const sharedConfigVersion = version === undefined ? null : BigInt(version);
   if (id === undefined || baseZxid === undefined || firstEpoch === undefined || epoch === undefined)
     return { ...noHistoryRecord, sharedConfigVersion };
   return {
-    history: { id: BigInt(id), baseZxid: BigInt(baseZxid), firstEpoch: Number(firstEpoch) },
+    history: {
+      id: BigInt(id),
+      baseZxid: BigInt(baseZxid),
+      firstEpoch: Number(firstEpoch),
+      originTimeMs: BigInt(originTime),
+    },
     epoch: Number(epoch),
     isCommitted: /^committed=true$/m.test(text),
     sharedConfigVersion,

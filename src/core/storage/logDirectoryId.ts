@@ -39,6 +39,12 @@ export async function markLogsLost(fileSystem: FileSystem, { snapshots }: Storag
   await replaceTextFile(fileSystem, snapshots, expectedDirectoryIdFileName, "lost");
 }
 
+/** An empty file is no ID, because a cleanup can empty files instead of deleting them. */
+async function readDirectoryId(fileSystem: FileSystem, logDir: string): Promise<string | null> {
+  const id = await readTextFile(fileSystem, logDir, directoryIdFileName);
+  return id === "" ? null : id;
+}
+
 /** Returns the name that dataDir records as the newest log. */
 export function readRecordedLog(fileSystem: FileSystem, snapshotDir: string): Promise<string | null> {
   return readTextFile(fileSystem, snapshotDir, newestLogFileName);
@@ -50,7 +56,7 @@ export async function readBackupFacts(fileSystem: FileSystem, dirs: StorageDirs)
   if (expectedId === null) return noFacts;
   const blank = { id: null, trustedId: null, newestLog: null, recordedLog: null };
   if ((await fileSystem.list(dirs.logs, false)) === null) return { ...noFacts, expectedId, directory: blank };
-  const id = await readTextFile(fileSystem, dirs.logs, directoryIdFileName);
+  const id = await readDirectoryId(fileSystem, dirs.logs);
   if (id !== null) return { ...noFacts, expectedId, directory: { ...blank, id } };
   const newestLog = (await findDataFiles(fileSystem, dirs, false)).logs.at(-1)?.name ?? null;
   const recordedLog = await readRecordedLog(fileSystem, dirs.snapshots);
@@ -153,7 +159,7 @@ export class LogDirectory {
     }
 
     const trustedId = this.#isComplete ? this.#id : null;
-    this.#id = await readTextFile(fileSystem, logs, directoryIdFileName);
+    this.#id = await readDirectoryId(fileSystem, logs);
     const newestLog = files.logs.at(-1)?.name ?? null;
     // A standalone ZooKeeper can have added logs. Its zxids are consecutive, so the replay detects a gap.
     const isContinued =
@@ -283,7 +289,7 @@ export class LogDirectory {
   async restoreId(): Promise<void> {
     if (!this.isComplete) return;
     const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
-    if ((await readTextFile(fileSystem, this.#dirs.logs, directoryIdFileName)) !== null) return;
+    if ((await readDirectoryId(fileSystem, this.#dirs.logs)) !== null) return;
     const record = this.#newestLog;
     if (record !== null && (await isFileListed(fileSystem, this.#dirs.logs, record)))
       await this.#assignId(fileSystem, true);
@@ -311,12 +317,11 @@ export class LogDirectory {
 
   async #expectDirectory(fileSystem: FileSystem, needsNoLogs: boolean): Promise<void> {
     const { logs } = this.#dirs;
-    const hasId = async (): Promise<boolean> =>
-      (await readTextFile(fileSystem, logs, directoryIdFileName)) === this.#id;
+    const hasId = async (): Promise<boolean> => (await readDirectoryId(fileSystem, logs)) === this.#id;
     if (!(await hasId())) {
       await this.restoreId();
       const isEmptied = async (): Promise<boolean> =>
-        (await readTextFile(fileSystem, logs, directoryIdFileName)) === null &&
+        (await readDirectoryId(fileSystem, logs)) === null &&
         (await this.#findNewestLog(fileSystem)) === undefined;
       if (needsNoLogs && (await isEmptied())) await this.#assignId(fileSystem, true);
       if (!(await hasId())) throw this.#createReplacedError();

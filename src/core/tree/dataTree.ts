@@ -260,6 +260,19 @@ export class TreeReader {
     return paths;
   }
 
+  /** Returns the ctime of the oldest znode that was not created before `minTimeMs`, or 0 if there is none. */
+  findFirstCreationMs(minTimeMs = 1): number {
+    const { names, slotCount } = this.nodes;
+    let firstMs = Infinity;
+    for (let slot = 0; slot < slotCount; slot++) {
+      const block = this.getStatBlock(slot);
+      const offset = this.getStatOffset(slot) + StatOffset.ctime;
+      const timeMs = block.getInt(offset) * 2 ** 32 + (block.getInt(offset + 4) >>> 0);
+      if (timeMs >= minTimeMs && timeMs < firstMs && names.isUsed(slot)) firstMs = timeMs;
+    }
+    return firstMs === Infinity ? 0 : firstMs;
+  }
+
   /** Returns a text that names the transaction that created a znode, or null if the znode does not exist. */
   describeCreation(path: string): string | null {
     const ref = this.find(path);

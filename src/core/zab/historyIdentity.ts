@@ -7,6 +7,7 @@ import { getCounter, getEpoch, makeZxid } from "../../../protocol/zxidAndHex.ts"
 import { readValidEpochs } from "../storage/epochFiles.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
 import { readHistoryRecord, writeHistoryRecord, type HistoryRecord } from "../storage/historyFile.ts";
+import type { Tree } from "../tree/tree.ts";
 
 /** What a server knows about its own data. */
 export interface LocalHistory {
@@ -15,7 +16,12 @@ export interface LocalHistory {
   /** The last transaction in the tree. */
   readonly lastZxid: bigint;
   readonly hasClientData: boolean;
+  /** Returns whether the server has znodes, but none that was created at this time. */
+  lacksOrigin(timeMs: bigint): boolean;
 }
+
+/** The part of the tree that a new identity describes. */
+type InheritedTree = Pick<Tree, "hasClientData" | "findFirstCreationMs">;
 
 /**
  * - `safe`: the other history is this server's own, or this server has nothing to lose.
@@ -31,7 +37,8 @@ export function compareHistories(local: LocalHistory, remote: HistoryId | null):
   if (remote === null) return "unknown";
   if (remote.id === history?.id) return "safe";
   const { baseZxid, firstEpoch } = remote;
-  if (history !== null && baseZxid === 0n) return "other";
+  // The oldest znode that a continuation has inherited is one of this server's, unless all of them are gone.
+  if (history !== null && (baseZxid === 0n || local.lacksOrigin(remote.originTimeMs))) return "other";
   const epoch = getEpoch(lastZxid);
   // The start of an epoch is no transaction, and does not show that the epoch had a quorum.
   if (lastZxid <= baseZxid || getCounter(lastZxid) === 0) return "unknown";
@@ -47,14 +54,19 @@ export function compareHistories(local: LocalHistory, remote: HistoryId | null):
  */
 export function createHistoryId(
   endZxid: bigint,
-  hasClientData: boolean,
+  tree: InheritedTree,
   firstEpoch: number,
   random: () => number,
 ): HistoryId {
   // The sessions of a standalone server, such as those of a health check, continue no other server's data.
-  const isEmpty = !hasClientData && getEpoch(endZxid) === 0;
+  const isEmpty = !tree.hasClientData && getEpoch(endZxid) === 0;
   const id = BigInt(Math.floor(random() * Number.MAX_SAFE_INTEGER));
-  return { id, baseZxid: isEmpty ? 0n : endZxid, firstEpoch };
+  return {
+    id,
+    baseZxid: isEmpty ? 0n : endZxid,
+    firstEpoch,
+    originTimeMs: BigInt(tree.findFirstCreationMs()),
+  };
 }
 
 /** Returns where the data of a member ends, for `createHistoryId`. */
@@ -66,7 +78,7 @@ export function getEndZxid(lastLoggedZxid: bigint, currentEpoch: number): bigint
 export async function identifyStandaloneData(
   fileSystem: FileSystem,
   dir: string,
-  { lastZxid, hasClientData }: Omit<LocalHistory, "history">,
+  { lastZxid, tree }: { readonly lastZxid: bigint; readonly tree: InheritedTree },
   random: () => number,
 ): Promise<HistoryRecord> {
   const record = await readHistoryRecord(fileSystem, dir);
@@ -74,7 +86,7 @@ export async function identifyStandaloneData(
   const epoch = Math.max(currentEpoch, getEpoch(lastZxid));
   const ownHistory = currentEpoch <= record.epoch ? record.history : null;
   if (ownHistory !== null && record.isCommitted && epoch <= record.epoch) return record;
-  const history = ownHistory ?? createHistoryId(lastZxid, hasClientData, getEpoch(lastZxid), random);
+  const history = ownHistory ?? createHistoryId(lastZxid, tree, getEpoch(lastZxid), random);
   const newRecord = { history, epoch, isCommitted: true, sharedConfigVersion: null };
   await writeHistoryRecord(fileSystem, dir, newRecord);
   return newRecord;

@@ -18,8 +18,7 @@ export class StateFiles {
   }
 
   /** See `identifyStandaloneData`. */
-  async identifyStandaloneData({ tree, lastZxid }: StartupData): Promise<void> {
-    const data = { lastZxid, hasClientData: tree.hasClientData };
+  async identifyStandaloneData(data: StartupData): Promise<void> {
     this.#standaloneRecord = await identifyStandaloneData(nodeFileSystem, this.#dir, data, Math.random);
   }
 

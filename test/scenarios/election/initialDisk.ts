@@ -39,7 +39,12 @@ export async function createDisk(fields: Fields): Promise<SimulatedDisk> {
   if (!fields.has("uncommitted")) putText(`${dataDir}/committedZxid`, `${formatHex(zxid)}\n`);
   if (fields.has("history")) {
     const baseZxid = parseZxid(fields.get("base") ?? "0:0");
-    const history = { id: BigInt(fields.get("history") ?? 0), baseZxid, firstEpoch: getEpoch(baseZxid) + 1 };
+    const history = {
+      id: BigInt(fields.get("history") ?? 0),
+      baseZxid,
+      firstEpoch: getEpoch(baseZxid) + 1,
+      originTimeMs: BigInt(fields.get("origin") ?? 250),
+    };
     const epoch = Number(fields.get("history-epoch") ?? currentEpoch);
     const record = {
       history,

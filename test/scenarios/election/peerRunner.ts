@@ -23,7 +23,7 @@ const topicsBySuffix = new Map<string, readonly Topic[]>([
   ["discovery", ["state", "log", "discovery"]],
 ]);
 const diskFields = ["zxid", "epoch", "accepted", "session", "initialize", "uncommitted"];
-const historyFields = ["history", "base", "history-epoch", "uncommitted-history"];
+const historyFields = ["history", "base", "origin", "history-epoch", "uncommitted-history"];
 const damageFields = [
   "digest-mismatch",
   "lost-logs",

@@ -83,7 +83,8 @@ export class AccidentExercise {
     if (this.accident === "empty majority without identities" || this.accident === "member run standalone")
       sparedDisk.eraseFile(`${dataDir}/${historyFileName}`);
     if (this.accident === "member run standalone") {
-      const data = { lastZxid: this.#getProcess(sparedSid).data?.lastZxid ?? 0n, hasClientData: true };
+      const { data } = this.#getProcess(sparedSid);
+      check(data !== null, "the member has no data");
       await identifyStandaloneData(sparedDisk, dataDir, data, () => this.#random.next());
     }
     const otherEnsemble = this.accident === "other ensemble" ? await this.#runOtherEnsemble() : null;

@@ -135,7 +135,12 @@ const notificationArbitrary: fc.Arbitrary<election.Notification> = fc.oneof(
     ...voteFields,
     version: fc.constant(2),
     config: stringArbitrary,
-    history: fc.record({ id: longArbitrary, baseZxid: longArbitrary, firstEpoch: fc.integer() }),
+    history: fc.record({
+      id: longArbitrary,
+      baseZxid: longArbitrary,
+      firstEpoch: fc.integer(),
+      originTimeMs: longArbitrary,
+    }),
   }),
   fc.record({ ...voteFields, version: fc.constant(0), config: fc.constant("") }),
 );

@@ -31,6 +31,8 @@ export class HistoryGuard {
   readonly #historyBySid = new Map<bigint, HistoryId>();
   /** The identity of the current or last leader, which can be this member. */
   #leaderHistory: HistoryId | null = null;
+  #originCheck: { readonly timeMs: bigint; readonly lastZxid: bigint; readonly isMissing: boolean } | null =
+    null;
   #relation: HistoryRelation = "safe";
   /** See `#canLackWrites`. */
   #lacksWrites = false;
@@ -57,7 +59,25 @@ export class HistoryGuard {
     const hasClientData = getEpoch(lastZxid) === 0 ? tree.hasClientData : tree.hasHadClientData;
     // An operator may still recover corrupt files, or mount the logs.
     const hasHiddenData = history !== null && (dataLoss === "corrupt" || dataLoss === "lostLogs");
-    return compareHistories({ history, lastZxid, hasClientData: hasHiddenData || hasClientData }, remote);
+    return compareHistories(
+      {
+        history,
+        lastZxid,
+        hasClientData: hasHiddenData || hasClientData,
+        lacksOrigin: (timeMs) => !hasHiddenData && this.#lacksOrigin(timeMs),
+      },
+      remote,
+    );
+  }
+
+  #lacksOrigin(timeMs: bigint): boolean {
+    const { tree, lastZxid } = this.#data;
+    // Each vote asks again, and the answer takes a scan of the tree.
+    if (this.#originCheck?.timeMs !== timeMs || this.#originCheck.lastZxid !== lastZxid) {
+      const hasOrigin = timeMs > 0n && tree.findFirstCreationMs(Number(timeMs)) === Number(timeMs);
+      this.#originCheck = { timeMs, lastZxid, isMissing: tree.hasClientData && !hasOrigin };
+    }
+    return this.#originCheck.isMissing;
   }
 
   // ---- elections ------------------------------------------------------------------------------------
@@ -114,7 +134,7 @@ export class HistoryGuard {
   chooseHistory(lastLoggedZxid: bigint, epoch: number, random: () => number): HistoryId {
     const { tree, epochs } = this.#data;
     const endZxid = getEndZxid(lastLoggedZxid, epochs.current);
-    this.#leaderHistory = this.history ?? createHistoryId(endZxid, tree.hasClientData, epoch, random);
+    this.#leaderHistory = this.history ?? createHistoryId(endZxid, tree, epoch, random);
     return this.#leaderHistory;
   }
 

@@ -8,7 +8,12 @@ import { StorageModel } from "../../../simulation/storageModel.ts";
 
 describe("the history file", () => {
   const dir = "/data/version-2";
-  const history = { id: 0x1f_ffff_ffff_ffffn, baseZxid: 0x2_0000_0005n, firstEpoch: 3 };
+  const history = {
+    id: 0x1f_ffff_ffff_ffffn,
+    baseZxid: 0x2_0000_0005n,
+    firstEpoch: 3,
+    originTimeMs: 1_700_000_000_000n,
+  };
   const record = { history, epoch: 7, isCommitted: true, sharedConfigVersion: 0x1_0000_0000n };
 
   async function createDisk(): Promise<SimulatedDisk> {
@@ -22,7 +27,7 @@ describe("the history file", () => {
   it("has the specified format", async () => {
     const disk = await createDisk();
     expect(Buffer.from(disk.getFile(dir, "historyId") ?? []).toString()).to.equal(
-      "id=0x1fffffffffffff\nbaseZxid=0x200000005\nfirstEpoch=3\nepoch=7\ncommitted=true\notherVoters=0x100000000\n",
+      "id=0x1fffffffffffff\nbaseZxid=0x200000005\nfirstEpoch=3\noriginTime=1700000000000\nepoch=7\ncommitted=true\notherVoters=0x100000000\n",
     );
     expect(await readHistoryRecord(disk, dir)).to.deep.equal(record);
   });
