@@ -210,7 +210,7 @@ describe("advice for a standalone server", function () {
       `zabra backup ${root}/backups --from ${dirs.dataDir} --logs ${dirs.dataLogDir}`,
     );
     expect(await backup.catch(String)).to.include("mount the log volume");
-    expect(await serve(dirs, () => Promise.resolve())).to.include("stop the server and mount the log volume");
+    expect(await getStartError(dirs)).to.include("mount the log volume");
     rmSync(dirs.dataLogDir, { recursive: true });
     renameSync(join(root, "volume"), dirs.dataLogDir);
     await expectRecovered(dirs, paths);
@@ -364,9 +364,12 @@ describe("advice for a standalone server", function () {
   ] as const) {
     it(`waits for its logs if dataLogDir ${accident}`, async () => {
       const changedDirs = { ...dirs, dataLogDir: getLogDir() };
-      for (let start = 0; start < 2; start++)
-        expect(await getStartError(changedDirs)).to.include("mount the log volume, or correct dataLogDir");
-      expect(await runDoctor(changedDirs)).to.include("mount the log volume, or correct dataLogDir");
+      const advice =
+        accident === "is not set"
+          ? "set dataLogDir to their directory"
+          : "mount the log volume, or correct dataLogDir";
+      for (let start = 0; start < 2; start++) expect(await getStartError(changedDirs)).to.include(advice);
+      expect(await runDoctor(changedDirs)).to.include(advice);
       await expectRecovered(
         accident === "is not mounted" ? { ...dirs, dataLogDir: join(root, "volume") } : dirs,
         paths,
@@ -394,11 +397,11 @@ describe("advice for a standalone server", function () {
     await expectRecovered(dirs, ["/hidden"]);
   });
 
-  it("serves ZooKeeper's data after a first start without the log volume, during which a client connected", async () => {
+  it("serves ZooKeeper's data after a first start has failed without the log volume", async () => {
     forgetMarkerFiles(dirs);
     expect(await runDoctor(dirs)).not.to.include("replaced");
     renameSync(dirs.dataLogDir, join(root, "volume"));
-    await write(dirs, []);
+    expect(await getStartError(dirs)).to.include("mount the log volume");
     await expectRecovered({ ...dirs, dataLogDir: join(root, "volume") }, paths);
   });
 

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { readdir, rm } from "node:fs/promises";
+import { readdir, rename, rm } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -18,6 +18,13 @@ import {
 
 const { CreateMode } = zookeeper;
 const existsOpCode = 3;
+
+/** Lets a standalone server run on a member's data. The result leaves the identity as ZooKeeper would. */
+async function hideIdentity(dataDir: string): Promise<() => Promise<void>> {
+  const path = join(dataDir, "version-2", "historyId");
+  await rename(path, `${path}.hidden`);
+  return () => rename(`${path}.hidden`, path);
+}
 
 describe("servers in an ensemble", function () {
   this.timeout(60_000);
@@ -257,11 +264,12 @@ describe("servers in an ensemble", function () {
       for (const member of ensemble.members) await member.stop();
       // Create a write that no other member has: run a standalone server on one member's data directory, then
       // snapshot the result.
-      await rm(join(secondFollower.dir, "version-2", "historyId"));
+      const restoreIdentity = await hideIdentity(secondFollower.dir);
       const standaloneServer = await startServer({ dataDir: secondFollower.dir });
       await (await connectTo({ connectString: standaloneServer.connectString })).create("/phantom", "p");
       await standaloneServer.stop();
       await (await startServer({ dataDir: secondFollower.dir })).stop();
+      await restoreIdentity();
       const names = await readdir(join(secondFollower.dir, "version-2"));
       expect(names.filter((name) => name.startsWith("snapshot."))).to.have.length.above(1);
       await ensemble.start(ensemble.members.filter((member) => member !== secondFollower));
@@ -373,13 +381,14 @@ describe("servers in an ensemble", function () {
     await writer.create("/a", "agreed");
     await waitForSync(follower);
     await follower.stop();
-    // Simulate an operator who insists on starting the member as a standalone server, and writes to it.
-    await rm(join(follower.dir, "version-2", "historyId"));
+    // Simulate an operator who starts a standalone ZooKeeper server on the member's data, and writes to it.
+    const restoreIdentity = await hideIdentity(follower.dir);
     const standaloneServer = await startServer({ dataDir: follower.dir, config: { tickTime: 200 } });
     const standaloneClient = await connectClient(standaloneServer.connectString);
     await standaloneClient.create("/astray", "one");
     await standaloneClient.close();
     await standaloneServer.stop();
+    await restoreIdentity();
     // Commit enough writes for the leader's zxid to reach the zxids of the diverged transactions, so that the
     // follower appears to share the leader's history.
     for (let i = 0; i < 3; i++) await writer.create(`/b${i}`, "agreed");

@@ -26,6 +26,7 @@ import { getGoldenDiskPath, withGoldenCopy } from "../../harness/goldenDisk.ts";
 import { skipUnless } from "../../harness/platform.ts";
 import { zabraArgs } from "../../harness/zabraCommand.ts";
 import { runCli, startCli } from "../cliProcess.ts";
+import { waitFor } from "../../harness/poll.ts";
 
 /** The SHA-1 digest of super:secret, in zoo.cfg format. */
 const superDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=";
@@ -190,8 +191,16 @@ describe("the backup and restore tooling", function () {
     await splitDirServer.stop();
   });
 
+  /** The server writes this record in the background. */
+  const waitForLogRecord = (): Promise<unknown> =>
+    waitFor(
+      "the record of the log",
+      () => readFileSync(join(tempDir, "data/version-2/newestLog"), "utf8") === "log.1",
+    );
+
   it("refuses to back up a member whose newest log is missing", async () => {
     await zk.create("/app");
+    await waitForLogRecord();
     const dataDir = join(tempDir, "data");
     writeFileSync(join(dataDir, "version-2", "newestLog"), "log.100000007");
     const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir);
@@ -205,7 +214,9 @@ describe("the backup and restore tooling", function () {
 
   it("refuses to back up a server whose log directory has been replaced", async () => {
     const dataDir = join(tempDir, "data");
+    await waitForLogRecord();
     writeFileSync(join(dataDir, "version-2", "expectedDirectoryId"), "1");
+    writeFileSync(join(dataDir, "version-2", "newestLog"), "log.5");
     const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir);
     expect(code).to.equal(1);
     expect(stderr).to.include("does not match the snapshots in");
