@@ -15,8 +15,10 @@ export interface LocalHistory {
   readonly history: HistoryId | null;
   /** The last transaction in the tree. */
   readonly lastZxid: bigint;
+  /** A zxid that is known to be committed, or 0. */
+  readonly committedZxid: bigint;
   readonly hasClientData: boolean;
-  /** Returns whether the server has znodes, but none that was created at this time. */
+  /** Returns whether the server has persistent znodes, but none that was created at this time. */
   lacksOrigin(timeMs: bigint): boolean;
 }
 
@@ -37,13 +39,15 @@ export function compareHistories(local: LocalHistory, remote: HistoryId | null):
   if (remote === null) return "unknown";
   if (remote.id === history?.id) return "safe";
   const { baseZxid, firstEpoch } = remote;
-  // The oldest znode that a continuation has inherited is one of this server's, unless all of them are gone.
+  // A continuation whose clients have replaced every persistent znode cannot be told from another history.
   if (history !== null && (baseZxid === 0n || local.lacksOrigin(remote.originTimeMs))) return "other";
   const epoch = getEpoch(lastZxid);
   // The start of an epoch is no transaction, and does not show that the epoch had a quorum.
   if (lastZxid <= baseZxid || getCounter(lastZxid) === 0) return "unknown";
   // ZooKeeper or an earlier release may have followed that history, without learning its identity.
   if (history === null && epoch >= firstEpoch) return "unknown";
+  if (history !== null && local.committedZxid > baseZxid && getCounter(local.committedZxid) > 0)
+    return "other";
   // An election can drop the end of the last epoch. In epoch 0, a standalone server has committed it.
   return epoch > 0 && epoch === getEpoch(baseZxid) && epoch < firstEpoch ? "shorter" : "other";
 }

@@ -196,6 +196,7 @@ describe("the backup and restore tooling", function () {
     waitFor(
       "the record of the log",
       () => readFileSync(join(tempDir, "data/version-2/newestLog"), "utf8") === "log.1",
+      { timeoutMs: 10_000, intervalMs: 10 },
     );
 
   it("refuses to back up a member whose newest log is missing", async () => {

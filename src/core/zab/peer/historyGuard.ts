@@ -31,13 +31,15 @@ export class HistoryGuard {
   readonly #historyBySid = new Map<bigint, HistoryId>();
   /** The identity of the current or last leader, which can be this member. */
   #leaderHistory: HistoryId | null = null;
+  /** Returns a zxid that this member knows to be committed, or 0. */
+  getCommittedZxid = (): bigint => 0n;
   #originCheck: { readonly timeMs: bigint; readonly lastZxid: bigint; readonly isMissing: boolean } | null =
     null;
   #relation: HistoryRelation = "safe";
   /** See `#canLackWrites`. */
   #lacksWrites = false;
-  /** The leader's last zxid at its election, and a zxid that this member knew to be committed then. */
-  #election = { leaderZxid: 0n, committedZxid: 0n };
+  /** The leader's last zxid at its election. */
+  #leaderZxid = 0n;
   /** The end of the data that a leader's snapshot is replacing, and how its early znodes were created. */
   #replacedData = { lastZxid: 0n, creationByPath: new Map<string, string | null>() };
 
@@ -63,6 +65,7 @@ export class HistoryGuard {
       {
         history,
         lastZxid,
+        committedZxid: this.getCommittedZxid(),
         hasClientData: hasHiddenData || hasClientData,
         lacksOrigin: (timeMs) => !hasHiddenData && this.#lacksOrigin(timeMs),
       },
@@ -75,7 +78,7 @@ export class HistoryGuard {
     // Each vote asks again, and the answer takes a scan of the tree.
     if (this.#originCheck?.timeMs !== timeMs || this.#originCheck.lastZxid !== lastZxid) {
       const hasOrigin = timeMs > 0n && tree.findFirstCreationMs(Number(timeMs)) === Number(timeMs);
-      this.#originCheck = { timeMs, lastZxid, isMissing: tree.hasClientData && !hasOrigin };
+      this.#originCheck = { timeMs, lastZxid, isMissing: !hasOrigin && tree.findFirstCreationMs() > 0 };
     }
     return this.#originCheck.isMissing;
   }
@@ -125,9 +128,8 @@ export class HistoryGuard {
 
   // ---- roles ----------------------------------------------------------------------------------------
 
-  /** @param committedZxid A zxid that this member knows to be committed. */
-  onElected(leaderZxid: bigint, committedZxid: bigint): void {
-    this.#election = { leaderZxid, committedZxid };
+  onElected(leaderZxid: bigint): void {
+    this.#leaderZxid = leaderZxid;
   }
 
   /** Returns the identity under which this member leads `epoch`, which is new if its data has none. */
@@ -144,7 +146,7 @@ export class HistoryGuard {
     if (this.#relation === "other") return "reject";
     if (this.#data.unlistedObserver !== null) return "sync";
     const inheritedZxid = this.#relation === "shorter" ? history?.baseZxid : undefined;
-    this.#lacksWrites = this.#canLackWrites(inheritedZxid ?? this.#election.leaderZxid, epoch);
+    this.#lacksWrites = this.#canLackWrites(inheritedZxid ?? this.#leaderZxid, epoch);
     this.#leaderHistory = history;
     // The same zxid can name different transactions in two histories.
     const isAmbiguous =
@@ -160,7 +162,7 @@ export class HistoryGuard {
     const isMissing = (zxid: bigint): boolean =>
       zxid > leaderZxid && getCounter(zxid) > 0 && getEpoch(zxid) < epoch;
     if (!tree.hasClientData) return false;
-    if (isMissing(this.#election.committedZxid)) return true;
+    if (isMissing(this.getCommittedZxid())) return true;
     if (this.#relation === "safe" || !isMissing(lastZxid)) return false;
     // ZooKeeper records no commits, but a leader that stops under load has only its last writes in flight.
     const [commonTimeMs, lastTimeMs] = [leaderZxid, lastZxid].map((zxid) => {

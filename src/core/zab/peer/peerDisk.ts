@@ -125,7 +125,7 @@ export class PeerDisk {
         await this.#saveTreeIfFilesDeleted();
         await this.#storage.logDirectory.markComplete(!this.#storage.needsLogs);
       }
-      const writes = [recordWrite, writeEpoch(this.#fileSystem, dir, kind, epoch)];
+      const writes = [Promise.resolve(recordWrite), writeEpoch(this.#fileSystem, dir, kind, epoch)];
       // Neither write may outlive this operation.
       for (const result of await Promise.allSettled(writes))
         if (result.status === "rejected") throw result.reason;
