@@ -87,7 +87,7 @@ export const HistoryId = record("HistoryId", {
   baseZxid: long,
   /** The epoch of the history's first own transaction. */
   firstEpoch: int,
-  /** The ctime of the oldest persistent znode in the inherited data, or 0 if it has none. */
+  /** The ctime of the oldest inherited znode that is not ephemeral, or 0 if there is none. */
   originTimeMs: long,
 });
 export type HistoryId = Infer<typeof HistoryId>;

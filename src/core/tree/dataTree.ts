@@ -260,7 +260,7 @@ export class TreeReader {
     return paths;
   }
 
-  /** Returns the earliest ctime of a persistent znode from `minTimeMs` on, or 0 if there is none. */
+  /** Returns the earliest ctime from `minTimeMs` on, or 0 if there is none. Ephemeral znodes do not count. */
   findFirstCreationMs(minTimeMs = 1): number {
     const { names, slotCount } = this.nodes;
     let firstMs = Infinity;
@@ -268,7 +268,12 @@ export class TreeReader {
       const block = this.getStatBlock(slot);
       const offset = this.getStatOffset(slot) + StatOffset.ctime;
       const timeMs = block.getInt(offset) * 2 ** 32 + (block.getInt(offset + 4) >>> 0);
-      if (timeMs >= minTimeMs && timeMs < firstMs && names.isUsed(slot) && this.getOwnerKind(slot) === "void")
+      if (
+        timeMs >= minTimeMs &&
+        timeMs < firstMs &&
+        names.isUsed(slot) &&
+        this.getOwnerKind(slot) !== "normal"
+      )
         firstMs = timeMs;
     }
     return firstMs === Infinity ? 0 : firstMs;

@@ -409,3 +409,15 @@ describe("DataTree", () => {
     awaitedSnapshot.end();
   });
 });
+
+describe("the origin of a DataTree", () => {
+  it("is the creation of its oldest znode that is not ephemeral", () => {
+    const fixture = new TreeFixture();
+    fixture.create("/ephemeral", 7n);
+    expect(fixture.tree.findFirstCreationMs()).to.equal(0);
+    fixture.create("/container", containerOwner);
+    fixture.create("/container/persistent");
+    const times = [1, 2001, 3001].map((minTimeMs) => fixture.tree.findFirstCreationMs(minTimeMs));
+    expect(times).to.deep.equal([2000, 3000, 0]);
+  });
+});

@@ -39,7 +39,7 @@ class TestPeer {
   constructor(options: object = {}, dataState: object = {}) {
     const loader = { isDigestValid: true, hasPossibleGap: false };
     this.data = new PeerData(
-      stub({ setData: noop }),
+      stub({ setData: noop, findFirstCreationMs: () => 0 }),
       stub(),
       new CommittedLog(),
       stub(loader),
