@@ -71,6 +71,9 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
   if (soleFinding !== null)
     return { name, findings: [soleFinding], state: null, lockOwner, repair: null, dryRun: null };
   const diagnosis = await examineFiles(name, location, lockOwner);
+  // The running server still has the writes, so the advice for a failed start does not apply.
+  if (owner?.storedZxid !== undefined && getErrorCode(diagnosis.dryRun?.error) === "MISSING_LOGS")
+    return { ...diagnosis, findings: [createDeletedFilesFinding(location)] };
   if (!(await hasDeletedFiles(diagnosis, owner, findOwner)))
     return { ...diagnosis, findings: [...checkAssumedLogDir(location), ...diagnosis.findings] };
   // The findings about an empty directory assume that no server has written to it.
