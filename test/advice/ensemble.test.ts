@@ -250,6 +250,8 @@ describe("advice for an ensemble member", function () {
       await createZnodes(getAddress(first), []);
       await stopAll();
       for (const member of [second, third]) wipe(member);
+      // With its identity, a running member reports another history instead. See history.test.ts.
+      if (state === "running") rmSync(join(getSnapshotDir(first), "historyId"));
       if (state === "corrupt") {
         corruptLog(first);
         forgetShutdown(first);
