@@ -1,5 +1,5 @@
 /* `zabra doctor`: targets, exit codes, JSON findings and repairs. */
-import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import type { Server } from "node:net";
 import { assertMatches, check, type Json } from "../support/checks.ts";
 import { findFreePortLayout, occupyPort } from "../support/ports.ts";
@@ -143,11 +143,10 @@ await check("reports the deleted log of a running server", async () => {
   writeConfig("deleted");
   const running = await serve(["zoo.cfg"], { cwd: `${workDir}/deleted` });
   await (await WireClient.connect(running.port)).create("/a", "");
+  // Keep the server from replacing the log with a snapshot before the doctor looks.
+  mkdirSync(`${getVersionDir("deleted")}/snapshot.2.tmp`);
   rmSync(getLogPath("deleted"));
   const report = await killAfter([running], runDoctor("deleted", "zoo.cfg"));
-  // On a slow machine, the server has replaced the log by the time that the doctor looks.
-  const isReplaced = readdirSync(getVersionDir("deleted")).some((name) => /^snapshot\.[1-9a-f]$/.test(name));
-  if (isReplaced && report.code === 0) return;
   assertMatches(
     [report.code, report.findings.some(({ kind }: Json) => kind === "missing-log")],
     [1, true],
