@@ -80,12 +80,13 @@ describe("commands with a large tree", function () {
   for (const name of ["server", "doctor"])
     it(`makes the ${name} reject data that does not fit in memory`, async () => {
       const content = readFileSync(snapshotPath);
+      const names = readdirSync(dirname(snapshotPath));
       start(
         smallContainer,
         ...(name === "server" ? [join(dir, "zoo.cfg")] : ["doctor", dataDir, "--repair", "--yes"]),
       );
       await expectFailure("the data does not fit in 8 MB of machine or container memory");
-      expect(readdirSync(dirname(snapshotPath))).to.have.lengthOf(1);
+      expect(readdirSync(dirname(snapshotPath))).to.deep.equal(names);
       expect(readFileSync(snapshotPath).equals(content)).to.equal(true);
     });
 

@@ -16,6 +16,7 @@ import { connect } from "../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../src/index.ts";
 import { waitFor } from "../harness/poll.ts";
 import { TestEnsemble } from "./testEnsemble.ts";
+import { copyRunningServerDir } from "../harness/runningServerFiles.ts";
 
 function deleteFiles(dataDir: string, prefix: string): void {
   const dir = join(dataDir, "version-2");
@@ -38,7 +39,7 @@ async function writeUntil(connectString: string, isDone: () => boolean): Promise
 /** Starts a standalone server on a copy of the files, as a crash at this moment would leave them. */
 async function readCopy(dataDir: string): Promise<string[]> {
   const copyDir = mkdtempSync(join(tmpdir(), "zabra-deleted-"));
-  cpSync(join(dataDir, "version-2"), join(copyDir, "version-2"), { recursive: true });
+  copyRunningServerDir(join(dataDir, "version-2"), join(copyDir, "version-2"));
   rmSync(join(copyDir, "version-2", "historyId"), { force: true });
   const server = await startServer({ dataDir: copyDir });
   const zk = await connect(server.connectString);

@@ -23,6 +23,7 @@ import {
   type Case,
   type Stage,
 } from "./stage.ts";
+import { copyRunningServerDir } from "../../../test/harness/runningServerFiles.ts";
 
 const run = promisify(execFile);
 const slowRestartMs = 10_000;
@@ -175,7 +176,7 @@ export const accidents: readonly Case[] = [
       const [intact, ...others] = ensemble.members;
       await ensemble.start();
       await write(intact, "/earlier");
-      for (const { dataDir } of others) cpSync(dataDir, `${dataDir}-old`, { recursive: true });
+      for (const { dataDir } of others) copyRunningServerDir(dataDir, `${dataDir}-old`);
       await write(intact);
       await ensemble.stop();
       for (const { dataDir } of others) {

@@ -35,6 +35,7 @@ import { createDefaultConnectionArgs } from "../../../src/cli/connection/options
 import { loadState, type StateSource } from "../../../src/cli/transfer/loadAndVerifyBackup.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
+import { copyRunningServerDir } from "../../harness/runningServerFiles.ts";
 
 const connectionArgs = { ...createDefaultConnectionArgs(), credentials: ["ip:"] };
 
@@ -305,7 +306,7 @@ for (const sourceType of ["AdminServer", "dataDir"])
       await applyWrites(createStep("/app"));
       const newestBackup = await backUp();
       await applyWrites(createStep("/drill"));
-      cpSync(join(dataDir, "version-2"), join(newestBackup, "version-2"), { recursive: true });
+      copyRunningServerDir(join(dataDir, "version-2"), join(newestBackup, "version-2"));
       expect(await deleteHistory(backupsDir, preLossBackup).catch(String)).to.include("is corrupt");
       expect(existsSync(preLossBackup)).to.equal(true);
     });
@@ -315,7 +316,7 @@ for (const sourceType of ["AdminServer", "dataDir"])
       const backup = await backUp();
       await replaceServer(backup);
       await applyWrites(updateStep("/app", 1));
-      cpSync(join(dataDir, "version-2"), join(backup, "version-2"), { recursive: true });
+      copyRunningServerDir(join(dataDir, "version-2"), join(backup, "version-2"));
       const [latestLink, snapshotDir] = [join(tempDir, "latest"), join(tempDir, "data")];
       symlinkSync(backup, latestLink, "junction");
       symlinkSync(join(backup, "version-2"), snapshotDir, "junction");
