@@ -170,7 +170,7 @@ export const accidents: readonly Case[] = [
     run: (stage) => loseMajority(stage, "apache"),
   },
   {
-    title: "After a shutdown, two members are rolled back to old disk snapshots, and start first",
+    title: "After a crash, two members are rolled back to old disk snapshots, and start first",
     async run(stage) {
       const ensemble = await stage.createEnsemble();
       const [intact, ...others] = ensemble.members;
@@ -178,7 +178,8 @@ export const accidents: readonly Case[] = [
       await write(intact, "/earlier");
       for (const { dataDir } of others) copyRunningServerDir(dataDir, `${dataDir}-old`);
       await write(intact);
-      await ensemble.stop();
+      await sleep(2000);
+      await ensemble.kill();
       for (const { dataDir } of others) {
         rmSync(dataDir, { recursive: true });
         renameSync(`${dataDir}-old`, dataDir);

@@ -2,7 +2,7 @@ import { formatHex, getEpoch } from "../../../protocol/zxidAndHex.ts";
 import { assert } from "../../util/assert.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { replaceTextFile } from "./atomicFile.ts";
-import { hasErrorCode, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
+import { hasErrorCode, wrapDiskErrors, writeAt, type FileHandle, type FileSystem } from "./fileSystem.ts";
 import { isFileListed } from "./findDataFiles.ts";
 
 /**
@@ -12,8 +12,28 @@ import { isFileListed } from "./findDataFiles.ts";
 const committedZxidFileName = "committedZxid";
 const maxZxidFileBytes = 32;
 
-export function writeCommittedZxid(disk: FileSystem, directory: string, zxid: bigint): Promise<void> {
-  return replaceTextFile(disk, directory, committedZxidFileName, `0x${zxid.toString(16)}\n`);
+/**
+ * @param shouldSync If false, the file is overwritten in place, which costs almost nothing. A power failure
+ *   can then leave it outdated or invalid.
+ */
+export async function writeCommittedZxid(
+  disk: FileSystem,
+  directory: string,
+  zxid: bigint,
+  shouldSync = true,
+): Promise<void> {
+  const text = `${formatHex(zxid)}\n`;
+  if (shouldSync) return replaceTextFile(disk, directory, committedZxidFileName, text);
+  const file = await disk.open(`${directory}/${committedZxidFileName}`, "w");
+  try {
+    await writeAt(
+      file,
+      Uint8Array.from(text, (char) => char.charCodeAt(0)),
+      0,
+    );
+  } finally {
+    await file.close();
+  }
 }
 
 /**

@@ -48,8 +48,10 @@ export class AccidentExercise {
     const oldDisks = otherSids.map((sid) => this.#getProcess(sid).disk.crash(this.#random, true));
     paths.push(...(await this.#write(this.#ensemble, 1 + this.#random.nextInt(3))));
     if (this.#random.chance(0.5)) await this.#deleteStateFiles(this.#getProcess(sparedSid));
-    // Only a graceful shutdown tells the member that its last writes are committed.
-    await this.#stop(sparedSid, this.accident === "old copies");
+    const isGraceful = this.#random.chance(0.5);
+    // A member that crashes knows of the commits up to a second earlier.
+    if (!isGraceful) await this.#ensemble.advance(1100);
+    await this.#stop(sparedSid, isGraceful);
     for (const sid of otherSids) await this.#stop(sid, false);
     await this.#stage(sparedSid, otherSids, oldDisks);
 

@@ -84,6 +84,7 @@ export class PeerDisk {
   /** Resolves when the last queued operation has completed. */
   #queueTail: Promise<void> = Promise.resolve();
   #isCopyMissing = false;
+  #pendingNote: Promise<void> | null = null;
 
   constructor(
     options: PeerDiskOptions,
@@ -101,7 +102,7 @@ export class PeerDisk {
 
   /** Resolves when all queued disk operations have completed. */
   get drained(): Promise<void> {
-    return this.#queueTail;
+    return this.#queueTail.then(async () => void (await this.#pendingNote));
   }
 
   /** See `DiskStorage.beginShutdown`. */
@@ -186,6 +187,16 @@ export class PeerDisk {
         this.#listener.warn(`cannot store the last committed zxid: ${getErrorMessage(error)}`),
       ),
     );
+  }
+
+  /**
+   * Like `writeCommittedZxid`, but without a sync. It runs beside the other operations, so that it never
+   * delays an election, and is skipped while the previous call is in progress.
+   */
+  noteCommittedZxid(zxid: bigint): void {
+    this.#pendingNote ??= writeCommittedZxid(this.#fileSystem, this.#options.dir, zxid, false)
+      .catch(() => undefined)
+      .finally(() => (this.#pendingNote = null));
   }
 
   /** The reader runs beside the other operations, so that a long sync does not delay them. */

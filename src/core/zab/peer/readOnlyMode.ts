@@ -1,3 +1,4 @@
+import { getCounter } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { LargeSet } from "../../../util/largeCollections.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
@@ -112,11 +113,13 @@ export class ReadOnlyService {
 }
 
 type CommitTrackerData = Pick<PeerData, "lastZxid">;
-type CommittedZxidStore = Pick<PeerDisk, "readCommittedZxid" | "writeCommittedZxid">;
+type CommittedZxidStore = Pick<PeerDisk, "readCommittedZxid" | "writeCommittedZxid" | "noteCommittedZxid">;
 type EstablishedServer = Pick<ZooKeeperServer, "lastProcessedZxid">;
 
 /** Interval, in ms, at which a serving member checks whether to persist its last committed zxid. */
 const checkIntervalMs = 250;
+/** Without read-only mode, the zxid only has to show roughly what a later leader must not lack. */
+const noteIntervalMs = 1000;
 
 /**
  * Tracks whether the tree contains only committed transactions, which read-only mode requires. When the
@@ -136,11 +139,12 @@ export class CommitTracker {
   /** The most recent zxid at which the tree was known to contain only committed transactions. */
   #committedZxid: bigint | null = null;
   #persistedZxid: bigint | null = null;
+  #notedZxid = 0n;
   /** The client-facing server, or null unless this member is serving as a leader or learner. */
   #server: EstablishedServer | null = null;
   #nextCheckMs = Number.POSITIVE_INFINITY;
 
-  /** @param isEnabled Whether read-only mode is enabled. If not, the zxid is stored only at shutdown. */
+  /** @param isEnabled Whether read-only mode is enabled. If not, the zxid is synced only at shutdown. */
   constructor(isEnabled: boolean, data: CommitTrackerData, disk: CommittedZxidStore) {
     this.#isEnabled = isEnabled;
     this.#data = data;
@@ -177,14 +181,15 @@ export class CommitTracker {
   onEstablished(server: EstablishedServer, nowMs: number): void {
     this.#server = server;
     this.#update();
-    if (this.#isEnabled) this.#nextCheckMs = nowMs;
+    this.#nextCheckMs = this.#isEnabled ? nowMs : nowMs + noteIntervalMs;
   }
 
   tick(nowMs: number): void {
     if (nowMs < this.#nextCheckMs) return;
-    this.#nextCheckMs = nowMs + checkIntervalMs;
+    this.#nextCheckMs = nowMs + (this.#isEnabled ? checkIntervalMs : noteIntervalMs);
     const previousZxid = this.#committedZxid;
     this.#update();
+    if (!this.#isEnabled) return this.#note();
     // Do not persist the zxid while writes continue, because it would be stale immediately.
     if (this.#committedZxid === previousZxid) this.#store();
   }
@@ -202,6 +207,14 @@ export class CommitTracker {
     // After a restore, `lastZxid` is ahead of the client-facing server and is not committed until a new
     // quorum is established.
     if (this.#server !== null && lastZxid <= this.#server.lastProcessedZxid) this.#committedZxid = lastZxid;
+  }
+
+  #note(): void {
+    const zxid = this.committedZxid;
+    // The start of an epoch is no transaction, and would replace the last one.
+    if (getCounter(zxid) === 0 || zxid === this.#notedZxid) return;
+    this.#notedZxid = zxid;
+    this.#disk.noteCommittedZxid(zxid);
   }
 
   #store(): void {

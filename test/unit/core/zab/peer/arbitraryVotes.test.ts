@@ -173,6 +173,7 @@ class FuzzedPeer {
         whenIdle: defer,
         probe: defer,
         writeHistoryRecord: noop,
+        noteCommittedZxid: noop,
         writeEpoch: noop,
         readCommittedZxid: noop,
         writeCommittedZxid: noop,

@@ -3,6 +3,7 @@ import { CommitTracker } from "../../../../../src/core/zab/peer/readOnlyMode.ts"
 
 class TestPeer {
   readonly storedZxids: bigint[] = [];
+  readonly notedZxids: bigint[] = [];
   readonly server = { lastProcessedZxid: 5n };
   readonly data = { lastZxid: 5n };
   readonly commitTracker: CommitTracker;
@@ -10,6 +11,7 @@ class TestPeer {
   constructor(isEnabled = true, storedZxid: bigint | null = null) {
     this.commitTracker = new CommitTracker(isEnabled, this.data, {
       readCommittedZxid: (done) => done(storedZxid),
+      noteCommittedZxid: (zxid) => void this.notedZxids.push(zxid),
       writeCommittedZxid: (zxid) => void this.storedZxids.push(zxid),
     });
     this.commitTracker.load();
@@ -87,6 +89,17 @@ describe("CommitTracker", () => {
     commitTracker.onEstablished(server, 0);
     for (const nowMs of [0, 100]) commitTracker.tick(nowMs);
     expect(commitTracker.nextDueMs).to.equal(250);
+  });
+
+  it("notes each new zxid once a second, and syncs it at shutdown, if read-only mode is disabled", () => {
+    const peer = new TestPeer(false);
+    peer.commitTracker.onEstablished(peer.server, 0);
+    for (const nowMs of [999, 1000, 2000]) peer.commitTracker.tick(nowMs);
+    peer.commit(6n);
+    peer.commitTracker.tick(3000);
+    expect([peer.notedZxids, peer.storedZxids]).to.deep.equal([[5n, 6n], []]);
+    peer.commitTracker.onRoleEnd(true);
+    expect(peer.storedZxids).to.deep.equal([6n]);
   });
 
   it("reads the stored zxid even if read-only mode is disabled", () => {

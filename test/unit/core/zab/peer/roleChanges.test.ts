@@ -52,6 +52,7 @@ class TestPeer {
       disk: {
         whenIdle: defer,
         writeHistoryRecord: noop,
+        noteCommittedZxid: noop,
         writeCommittedZxid: noop,
         writeEpoch: (_kind: string, _epoch: number, done: () => void) => defer(done),
         reload: (done: (zxid: bigint) => void) => (this.events.push("reload"), defer(() => done(0n))),
