@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect } from "chai";
@@ -167,6 +167,20 @@ describe("advice from the container's entry point", function () {
     mount(official.dataDir);
     await write({ ...official, dataLogDir: official.dataDir }, paths);
     await expectServed({});
+  });
+
+  it("keeps the logs in the only volume after a backup without logs is copied there", async () => {
+    await write(confluentDirs, paths);
+    await write(confluentDirs, [], { snapCount: 2 });
+    const backupDir = join(confluentDirs.dataDir, "version-2");
+    const name = readdirSync(backupDir).findLast((file) => /^snapshot\.[1-9a-f]$/.test(file)) ?? "";
+    mount(official.dataDir);
+    moveFiles(backupDir, join(official.dataDir, "version-2"), name);
+    rmSync(join(root, "var"), { recursive: true });
+    await write(enter({}), ["/c"]);
+    rmSync(join(root, "conf"), { recursive: true });
+    rmSync(official.dataLogDir, { recursive: true, force: true });
+    await expectServed({}, [...paths, "/c"]);
   });
 
   it("keeps the layout of an existing container that mounts only /data, and accepts lost logs on request", async () => {

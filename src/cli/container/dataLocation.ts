@@ -88,8 +88,10 @@ export function restrictToVolumes(files: ContainerFiles, location: DataLocation)
 export function storesLogsInDataDir(files: ContainerFiles, { dataDir, dataLogDir }: DataLocation): boolean {
   if (dataDir !== join(files.root, "data") || dataLogDir !== join(files.root, "datalog")) return false;
   if (existsSync(join(dataDir, logsInDataDirMarker))) return !hasLogs(dataLogDir);
-  // A restored backup has its logs next to its snapshots.
-  const isNew = (!wasUsed(dataDir) || hasLogs(dataDir)) && !wasUsed(dataLogDir);
+  // A restored backup has its logs next to its snapshots, or is one snapshot that no server has used yet.
+  const [firstName = "", ...otherNames] = listDataFiles(dataDir);
+  const isSnapshotBackup = otherNames.length === 0 && (parseSnapshotName(firstName)?.zxid ?? 0n) > 0n;
+  const isNew = (!wasUsed(dataDir) || hasLogs(dataDir) || isSnapshotBackup) && !wasUsed(dataLogDir);
   return isNew && isOnUserVolume(files, dataDir) && !isOnUserVolume(files, dataLogDir);
 }
 

@@ -27,6 +27,7 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "zab/election/fastLeaderElection.ts": ["logicalClock"],
     "zab/peer/quorumPeer.ts": ["state", "currentEpoch", "repairCount", "masterSid", "falseAlarm"],
     "zab/peer/leaderTimeoutBackoff.ts": ["falseAlarm"],
+    "requests/writes/sequenceLimit.ts": ["findHighestCounter"],
     "requests/listablePath.ts": ["findListablePath"],
     "requests/zooKeeperServer.ts": ["recordFourLetterCommand", "recordFourLetterResponse"],
     "requests/sessions/expiryQueue.ts": ["count"],

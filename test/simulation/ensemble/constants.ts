@@ -38,6 +38,7 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
     minPendingLimit: [3],
   },
   "requests/writes/outstandingChanges.ts": { minBuckets: [2] },
+  "requests/writes/sequenceLimit.ts": { highSequence: [2] },
   "requests/watches/watchManager.ts": { maxRemovalBatch: [1] },
   "storage/catchUpReader.ts": { maxReadBytes: [100, 1000], maxCheckedBytes: [500] },
   "storage/committedLog.ts": { minCommitLogCount: [1, 8], maxAverageTxnBytes: [2] },
