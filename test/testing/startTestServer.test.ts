@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { connect } from "../../src/client/node/nodeClient.ts";
+import { nodeFileSystem } from "../../src/server/disk/nodeFileSystem.ts";
 import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { findFreePortRange } from "../harness/freePorts.ts";
 
@@ -29,6 +30,24 @@ describe("startTestServer", () => {
     expect(server.connectString).to.equal(`127.0.0.1:${port},127.0.0.1:${port + 1}`);
     expect(server.server(JSON.parse('"2"')).id).to.equal(2);
     await server.stop();
+  });
+
+  it("does not use the real file system for its data", async () => {
+    const original = { ...nodeFileSystem };
+    const calls: string[] = [];
+    for (const name of Object.keys(original))
+      Object.assign(nodeFileSystem, {
+        [name]: (path: string) => {
+          calls.push(`${name} ${path}`);
+          return Promise.reject(new Error("the real file system was used"));
+        },
+      });
+    try {
+      await (await startTestServer()).stop();
+    } finally {
+      Object.assign(nodeFileSystem, original);
+    }
+    expect(calls).to.deep.equal([]);
   });
 });
 

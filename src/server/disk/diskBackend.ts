@@ -3,6 +3,7 @@ import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
 import { buildStorageOptions } from "../config/storageConfig.ts";
 import { DirectoryLock, findFileId, resolveExistingPart } from "./directoryLock.ts";
+import { DeletedFileMonitor } from "./deletedFileMonitor.ts";
 import { createTimedFileSystem, type OpenLogs } from "./fsyncTiming.ts";
 import { createGzipDeflater, createGzipInflater } from "./gzip.ts";
 import { recordMemberLogs } from "./lastMemberLog.ts";
@@ -14,12 +15,18 @@ import { createSlicePacer } from "./snapshotPacing.ts";
 export { nodeFileSystem as fileSystem } from "./nodeFileSystem.ts";
 export { StateFiles } from "./stateFiles.ts";
 export { Autopurge } from "./autopurge.ts";
-export { DeletedFileMonitor } from "./deletedFileMonitor.ts";
 export { getFreeBytes, getDiskFullHint, describeFullVolume } from "./diskFullHints.ts";
 export { OpenLogs, recordSyncDuration } from "./fsyncTiming.ts";
 
 /** A lock on the data directories, held until `release` is called. */
 export type LockHandle = Pick<DirectoryLock, "release"> & Partial<Pick<DirectoryLock, "getExpectedFiles">>;
+
+/** A backend whose files no other program can delete returns null. */
+export function createDeletedFileMonitor(
+  ...args: ConstructorParameters<typeof DeletedFileMonitor>
+): DeletedFileMonitor | null {
+  return new DeletedFileMonitor(...args);
+}
 
 /** Locks the data directories against other servers. Rejects if another server is using them. */
 export async function lockDataDirs(

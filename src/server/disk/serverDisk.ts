@@ -65,7 +65,7 @@ export class ServerDisk implements StorageListener {
   readonly #stateMachines: StateMachines;
   /** Purges old files. Null for an in-memory server. */
   readonly #autopurge: Autopurge | null;
-  /** Null for an in-memory server. */
+  /** Null unless the files are on a real disk. */
   readonly deletedFileMonitor: DeletedFileMonitor | null;
   /** Null for an in-memory server. */
   readonly stateFiles: StateFiles | null;
@@ -120,10 +120,10 @@ export class ServerDisk implements StorageListener {
     this.#snapshotScheduler = new SnapshotScheduler(this.#createSchedulerDeps(), log);
     const getState = (): ZooKeeperServer | null =>
       lifecycle.hasFailed || stateMachines.core?.role.kind === "readOnly" ? null : stateMachines.core;
-    this.stateFiles = diskBackend && new diskBackend.StateFiles(config.disk.dataDir);
+    this.stateFiles = diskBackend && new diskBackend.StateFiles(diskBackend.fileSystem, config.disk.dataDir);
     this.deletedFileMonitor =
       diskBackend &&
-      new diskBackend.DeletedFileMonitor(
+      diskBackend.createDeletedFileMonitor(
         async () => {
           const isDone = (await this.storage.replaceDeletedFiles?.(getState)) ?? true;
           if (isDone && getState() !== null) await this.stateFiles?.replaceDeletedFiles(stateMachines.peer);

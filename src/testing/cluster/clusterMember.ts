@@ -258,6 +258,7 @@ export class ClusterMember {
         fileSystem: disk,
         createStorage: (config, events, onSync, logs) =>
           durableDisk.createStorage(config, events, onSync, logs, disk),
+        createDeletedFileMonitor: () => null,
         getFreeBytes: () => Promise.resolve(Infinity),
         lockDataDirs: () => Promise.resolve({ release: () => undefined }),
       },
