@@ -3,7 +3,7 @@ import type { LogMessage } from "../../logMessage.ts";
 /** A parent's sequence counter is a 32-bit field of its stat, and stops at this value. */
 export const maxSequence = 2 ** 31 - 1;
 /** The counter value from which operators are warned. At 1,000 creates a second, it leaves a week. */
-export const highSequence = 1.5e9;
+export const highSequence = 1_500_000_000;
 const maxTrackedParents = 100;
 
 /**

@@ -53,7 +53,7 @@ class FuzzedPeer {
     this.#random = random;
     const state = this.#pick(dataStates);
     const epoch = state.dataLoss === null ? 1 : 0;
-    const tree = stub<never>({ setData: noop, findFirstCreationMs: () => 0 });
+    const tree = stub<never>({ setData: noop, findFirstCreationMs: () => 0, getEphemeralOwners: () => [] });
     const loader = stub<never>({ isDigestValid: true, hasPossibleGap: false });
     this.#data = new PeerData(tree, stub(), new CommittedLog(), loader, { accepted: 1, current: epoch }, 0n);
     for (const [name, value] of Object.entries(state))
