@@ -18,7 +18,7 @@ const maxFinalWaitMs = 2000;
 export class DeletedFileMonitor {
   readonly #replace: () => Promise<boolean>;
   readonly #dirs: readonly string[];
-  readonly #canRecreateDirs: boolean;
+  readonly #isStandalone: boolean;
   readonly #log: Log;
   #findUnmountedVolume: (() => string | undefined) | null = null;
   #timer: NodeJS.Timeout | undefined;
@@ -29,10 +29,13 @@ export class DeletedFileMonitor {
   #hasLoggedFailure = false;
   #unmountedVolume: string | undefined;
 
-  /** @param canRecreateDirs Whether to create version-2 in `dirs` again if it is deleted. */
-  constructor(replace: () => Promise<boolean>, dirs: readonly string[], canRecreateDirs: boolean, log: Log) {
+  /**
+   * @param isStandalone If so, version-2 in `dirs` is created again if it is deleted. A member's directory also
+   *   held its epochs, and the other members have its data.
+   */
+  constructor(replace: () => Promise<boolean>, dirs: readonly string[], isStandalone: boolean, log: Log) {
     this.#dirs = [...new Set(dirs)];
-    this.#canRecreateDirs = canRecreateDirs;
+    this.#isStandalone = isStandalone;
     this.#replace = replace;
     this.#log = log;
   }
@@ -92,15 +95,19 @@ export class DeletedFileMonitor {
   async #check(): Promise<boolean> {
     try {
       if (this.#hasUnmountedVolume()) return true;
-      if (this.#canRecreateDirs) await this.#recreateDirs();
+      if (this.#isStandalone) await this.#recreateDirs();
       const isDone = await this.#replace();
       this.#hasLoggedFailure &&= !isDone;
       return isDone;
     } catch (error) {
       if (!this.#hasLoggedFailure)
         this.#log.error(
-          `cannot replace the deleted files: ${getErrorMessage(error)}. Only this process has the data, so do ` +
-            "not stop it. Writes and new sessions wait until the directory exists and has free space",
+          `cannot replace the deleted files: ${getErrorMessage(error)}. ` +
+            (this.#isStandalone
+              ? "Only this process has the data, so do not stop it. Writes and new sessions wait until the " +
+                "directory exists and has free space"
+              : "This member stores no writes until the directory exists and has free space, so the ensemble " +
+                "depends on the others. Stop it only while they are healthy"),
         );
       this.#hasLoggedFailure = true;
       return true;

@@ -130,7 +130,6 @@ export class ServerDisk implements StorageListener {
           return isDone;
         },
         [config.disk.dataDir, config.disk.dataLogDir],
-        // A member's directory also held its epochs, and the other members have its data.
         config.ensemble === null,
         log,
       );
