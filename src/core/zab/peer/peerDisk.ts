@@ -182,11 +182,12 @@ export class PeerDisk {
    * less about its data.
    */
   writeCommittedZxid(zxid: bigint): void {
-    this.#enqueue(() =>
-      writeCommittedZxid(this.#fileSystem, this.#options.dir, zxid).catch((error: unknown) =>
+    this.#enqueue(async () => {
+      await this.#pendingNote;
+      await writeCommittedZxid(this.#fileSystem, this.#options.dir, zxid).catch((error: unknown) =>
         this.#listener.warn(`cannot store the last committed zxid: ${getErrorMessage(error)}`),
-      ),
-    );
+      );
+    });
   }
 
   /**

@@ -189,9 +189,9 @@ export class CommitTracker {
     this.#nextCheckMs = nowMs + (this.#isEnabled ? checkIntervalMs : noteIntervalMs);
     const previousZxid = this.#committedZxid;
     this.#update();
-    if (!this.#isEnabled) return this.#note();
-    // Do not persist the zxid while writes continue, because it would be stale immediately.
-    if (this.#committedZxid === previousZxid) this.#store();
+    // Do not sync the zxid while writes continue, because it would be stale immediately.
+    if (this.#isEnabled && this.#committedZxid === previousZxid) this.#store();
+    else this.#note();
   }
 
   /** Persists the committed zxid when this server stops leading, following or observing, or shuts down. */

@@ -62,7 +62,7 @@ describe("CommitTracker", () => {
     expect(results).to.deep.equal([false, false, true, false]);
   });
 
-  it("persists the committed zxid only once writes have paused", () => {
+  it("syncs the committed zxid only once writes have paused, and notes it until then", () => {
     const peer = new TestPeer();
     const { commitTracker, server, storedZxids } = peer;
     commitTracker.onEstablished(server, 0);
@@ -70,7 +70,7 @@ describe("CommitTracker", () => {
       peer.commit(zxid);
       commitTracker.tick(commitTracker.nextDueMs);
     }
-    expect(storedZxids).to.deep.equal([7n]);
+    expect([peer.notedZxids, storedZxids]).to.deep.equal([[6n, 7n], [7n]]);
   });
 
   it("stores nothing if read-only mode is disabled", () => {
