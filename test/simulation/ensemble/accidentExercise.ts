@@ -46,6 +46,8 @@ export class AccidentExercise {
     const otherSids = sids.filter((sid) => sid !== sparedSid);
     const paths = await this.#write(this.#ensemble, 1);
     const oldDisks = otherSids.map((sid) => this.#getProcess(sid).disk.crash(this.#random, true));
+    // The old copies then use the epoch of the later writes for a second time.
+    if (this.accident === "old copies" && this.#random.chance(0.5)) await this.#replaceLeader();
     paths.push(...(await this.#write(this.#ensemble, 1 + this.#random.nextInt(3))));
     if (this.#random.chance(0.5)) await this.#deleteStateFiles(this.#getProcess(sparedSid));
     const isGraceful = this.#random.chance(0.5);
@@ -99,6 +101,13 @@ export class AccidentExercise {
         for (const name of Array.from(disk.listNames(dataDir)))
           if (parseLogName(name) !== null) disk.eraseFile(`${dataDir}/${name}`);
     }
+  }
+
+  async #replaceLeader(): Promise<void> {
+    const leaderSid = sids.find((sid) => this.#getProcess(sid) === this.#ensemble.leader);
+    check(leaderSid !== undefined, "a quorum has elected no leader");
+    await this.#stop(leaderSid, true);
+    this.#start(leaderSid);
   }
 
   async #runOtherEnsemble(): Promise<IdleEnsemble> {

@@ -210,17 +210,30 @@ export class HistoryGuard {
   // ---- discarding data ------------------------------------------------------------------------------
   // The disk runs its operations in order, so these precede the operation that the caller starts next.
 
-  /** Called before transactions that the tree has applied are truncated. */
-  beforeTruncate(): void {
-    if (this.#relation !== "safe" || this.#lacksWrites) this.#copyData(this.#data.lastZxid);
+  /** Called before the transactions after `zxid`, which the tree has applied, are truncated. */
+  beforeTruncate(zxid: bigint): void {
+    if (this.#relation !== "safe" || this.#lacksWrites || this.#discardsCommits(zxid))
+      this.#copyData(this.#data.lastZxid);
   }
 
   /**
-   * Called before a leader's snapshot replaces the tree.
+   * Returns whether a synchronization to `zxid` ends before a known commit. Members that were rolled back
+   * together use an epoch for a second time, so the election does not show this.
+   */
+  #discardsCommits(zxid: bigint): boolean {
+    const committedZxid = this.getCommittedZxid();
+    return this.#data.tree.hasClientData && getCounter(committedZxid) > 0 && zxid < committedZxid;
+  }
+
+  /**
+   * Called before a leader's snapshot at `zxid` replaces the tree.
    * @param hasDiverged Whether the tree has a digest mismatch, as it has after a DIFF from another history.
    */
-  beforeReceiveSnapshot(hasDiverged: boolean): void {
-    const { tree, lastZxid } = this.#data;
+  beforeReceiveSnapshot(zxid: bigint, hasDiverged: boolean): void {
+    const { tree, lastZxid, corruption } = this.#data;
+    // The same zxids may name other transactions. ZooKeeper's digests can be wrong, so they are no evidence.
+    const hasOtherTxns = hasDiverged && corruption === null && this.#leaderHistory !== null;
+    this.#lacksWrites ||= hasOtherTxns || this.#discardsCommits(zxid);
     const isSafe = this.#relation === "safe" && !this.#lacksWrites && !hasDiverged;
     const paths = isSafe ? [] : tree.listEarlyZnodes(sampleZnodeCount);
     const creationByPath = new Map(paths.map((path) => [path, tree.describeCreation(path)]));
