@@ -143,6 +143,15 @@ describe("a running standalone server whose files are deleted", function () {
     expect(errors.join()).to.include("lack acknowledged writes");
   });
 
+  it("names the cause if its directory is gone before its first write", async () => {
+    rmSync(join(dataDir, "version-2"), { recursive: true });
+    symlinkSync(join(dataDir, "disk"), join(dataDir, "version-2"));
+    const connecting = connect(server.connectString, { signal: AbortSignal.timeout(2000) });
+    await connecting.then((zk) => zk.close()).catch(() => undefined);
+    await waitFor("the error", () => errors.length > 0, { timeoutMs: 30_000, intervalMs: 20 });
+    expect(errors[0]).to.include("deleted").and.not.include("no acknowledged writes were lost");
+  });
+
   it("keeps its data in memory until it can write to the directory again", async () => {
     const names = await writeUntil(server.connectString, () => true);
     const dir = join(dataDir, "version-2");

@@ -236,12 +236,14 @@ export class ServerDisk implements StorageListener {
    */
   onFatal(error: Error): void {
     if (isCausedBy(error, "LOST_FOLDER")) return this.#fail(error, ExitCode.TXNLOG_WRITE_FAILED);
+    const advice = isCausedBy(error, "ENOENT")
+      ? "the directory was deleted or unmounted. Mount its volume again, or run zabra doctor"
+      : "no acknowledged writes were lost. Free up space, repair the disk or fix the directory permissions, " +
+        "then restart the server if it has exited";
     this.#fail(
       error,
       ExitCode.TXNLOG_WRITE_FAILED,
-      `cannot write the transaction log in ${this.#config.dataLogDir}: ${error.message}; no ` +
-        "acknowledged writes were lost. Free up space, repair the disk or fix the directory permissions, " +
-        "then restart the server if it has exited",
+      `cannot write the transaction log in ${this.#config.dataLogDir}: ${error.message}; ${advice}`,
     );
   }
 
