@@ -36,20 +36,21 @@ export function formatHistoryRecord(record: HistoryRecord): string {
       ? ""
       : `id=${formatHex(history.id)}\nbaseZxid=${formatHex(history.baseZxid)}\n` +
         `firstEpoch=${history.firstEpoch}\noriginTime=${history.originTimeMs}\n` +
-        `epoch=${epoch}\ncommitted=${isCommitted}\n`;
+        `epochId=${formatHex(history.epochId)}\nepoch=${epoch}\ncommitted=${isCommitted}\n`;
   return `${identity}otherVoters=${sharedConfigVersion === null ? "none" : formatHex(sharedConfigVersion)}\n`;
 }
 
 /** Reads the record. An identity that is missing or invalid is unknown, and other keys are ignored. */
 export async function readHistoryRecord(disk: FileSystem, directory: string): Promise<HistoryRecord> {
   const text = (await readTextFile(wrapDiskErrors(disk, "DISK_FAULT"), directory, historyFileName)) ?? "";
-  const [id, baseZxid, firstEpoch, epoch, version, originTime = "0"] = [
+  const [id, baseZxid, firstEpoch, epoch, version, originTime = "0", epochId = "0"] = [
     "id",
     "baseZxid",
     "firstEpoch",
     "epoch",
     "otherVoters",
     "originTime",
+    "epochId",
   ].map((key) => new RegExp(`^${key}=(0x[0-7]?[\\da-f]{1,15}|\\d{1,16})$`, "m").exec(text)?.[1]);
   const sharedConfigVersion = version === undefined ? null : BigInt(version);
   if (id === undefined || baseZxid === undefined || firstEpoch === undefined || epoch === undefined)
@@ -60,6 +61,7 @@ export async function readHistoryRecord(disk: FileSystem, directory: string): Pr
       baseZxid: BigInt(baseZxid),
       firstEpoch: Number(firstEpoch),
       originTimeMs: BigInt(originTime),
+      epochId: BigInt(epochId),
     },
     epoch: Number(epoch),
     isCommitted: /^committed=true$/m.test(text),

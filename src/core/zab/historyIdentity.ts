@@ -64,13 +64,17 @@ export function createHistoryId(
 ): HistoryId {
   // The sessions of a standalone server, such as those of a health check, continue no other server's data.
   const isEmpty = !tree.hasClientData && getEpoch(endZxid) === 0;
-  const id = BigInt(Math.floor(random() * Number.MAX_SAFE_INTEGER));
   return {
-    id,
+    id: createRandomId(random),
     baseZxid: isEmpty ? 0n : endZxid,
     firstEpoch,
     originTimeMs: BigInt(tree.findFirstCreationMs()),
+    epochId: 0n,
   };
+}
+
+export function createRandomId(random: () => number): bigint {
+  return BigInt(Math.floor(random() * Number.MAX_SAFE_INTEGER));
 }
 
 /** Returns where the data of a member ends, for `createHistoryId`. */

@@ -9,7 +9,13 @@ import { formatServerList } from "../../metrics/healthChecks.ts";
 import type { EpochKind } from "../../storage/epochFiles.ts";
 import { formatHistoryRecord, type HistoryRecord } from "../../storage/historyFile.ts";
 import type { ElectionConfig } from "../election/types.ts";
-import { compareHistories, createHistoryId, getEndZxid, type HistoryRelation } from "../historyIdentity.ts";
+import {
+  compareHistories,
+  createHistoryId,
+  createRandomId,
+  getEndZxid,
+  type HistoryRelation,
+} from "../historyIdentity.ts";
 import { readTxnTime } from "../packetCodec.ts";
 import type { LeaderAdmission } from "../roleInterfaces.ts";
 import type { PeerData } from "./peerData.ts";
@@ -136,7 +142,8 @@ export class HistoryGuard {
   chooseHistory(lastLoggedZxid: bigint, epoch: number, random: () => number): HistoryId {
     const { tree, epochs } = this.#data;
     const endZxid = getEndZxid(lastLoggedZxid, epochs.current);
-    this.#leaderHistory = this.history ?? createHistoryId(endZxid, tree, epoch, random);
+    const history = this.history ?? createHistoryId(endZxid, tree, epoch, random);
+    this.#leaderHistory = { ...history, epochId: createRandomId(random) };
     return this.#leaderHistory;
   }
 
@@ -146,14 +153,28 @@ export class HistoryGuard {
     if (this.#relation === "other") return "reject";
     if (this.#data.unlistedObserver !== null) return "sync";
     const inheritedZxid = this.#relation === "shorter" ? history?.baseZxid : undefined;
-    this.#lacksWrites = this.#canLackWrites(inheritedZxid ?? this.#leaderZxid, epoch);
+    const isEpochReused = this.#isEpochReused(history, epoch);
+    this.#lacksWrites = isEpochReused || this.#canLackWrites(inheritedZxid ?? this.#leaderZxid, epoch);
     this.#leaderHistory = history;
     // The same zxid can name different transactions in two histories.
     const isAmbiguous =
       history !== null &&
       history.id !== this.history?.id &&
       (this.history !== null || history.baseZxid === 0n);
-    return isAmbiguous && this.#data.lastZxid > 0n ? "snapshot" : "sync";
+    return isEpochReused || (isAmbiguous && this.#data.lastZxid > 0n) ? "snapshot" : "sync";
+  }
+
+  /**
+   * Returns whether this member has transactions from another use of `epoch`. Members that were rolled back
+   * together elect an epoch for a second time, and its zxids then name other transactions.
+   */
+  #isEpochReused(history: HistoryId | null, epoch: number): boolean {
+    const { lastZxid, epochs } = this.#data;
+    // An interrupted synchronization can have logged transactions of the epoch, but not yet its ID.
+    if (history === null || history.id !== this.history?.id || epochs.current !== epoch) return false;
+    return (
+      getEpoch(lastZxid) === epoch && getCounter(lastZxid) > 0 && history.epochId !== this.history.epochId
+    );
   }
 
   /** Returns whether the leader of `epoch`, whose data ended at `leaderZxid`, may lack committed writes. */
@@ -180,8 +201,10 @@ export class HistoryGuard {
   prepareRecord(kind: EpochKind, epoch: number): HistoryRecord | null {
     const record = this.#data.historyRecord;
     const history = this.#leaderHistory;
-    if (history?.id === record.history?.id) return this.#update({ epoch: Math.max(epoch, record.epoch) });
-    return kind === "current" ? this.#update({ history, epoch, isCommitted: false }) : null;
+    if (history?.id !== record.history?.id)
+      return kind === "current" ? this.#update({ history, epoch, isCommitted: false }) : null;
+    // The ID of the epoch describes the data, so it changes only with it.
+    return this.#update({ epoch: Math.max(epoch, record.epoch), ...(kind === "current" && { history }) });
   }
 
   /** Called when this member starts serving clients, and when it activates a configuration afterward. */
@@ -217,8 +240,8 @@ export class HistoryGuard {
   }
 
   /**
-   * Returns whether a synchronization to `zxid` ends before a known commit. Members that were rolled back
-   * together use an epoch for a second time, so the election does not show this.
+   * Returns whether a synchronization to `zxid` ends before a known commit. The leader's election does
+   * not show this if its history has had later epochs.
    */
   #discardsCommits(zxid: bigint): boolean {
     const committedZxid = this.getCommittedZxid();
@@ -230,10 +253,8 @@ export class HistoryGuard {
    * @param hasDiverged Whether the tree has a digest mismatch, as it has after a DIFF from another history.
    */
   beforeReceiveSnapshot(zxid: bigint, hasDiverged: boolean): void {
-    const { tree, lastZxid, corruption } = this.#data;
-    // The same zxids may name other transactions. ZooKeeper's digests can be wrong, so they are no evidence.
-    const hasOtherTxns = hasDiverged && corruption === null && this.#leaderHistory !== null;
-    this.#lacksWrites ||= hasOtherTxns || this.#discardsCommits(zxid);
+    const { tree, lastZxid } = this.#data;
+    this.#lacksWrites ||= this.#discardsCommits(zxid);
     const isSafe = this.#relation === "safe" && !this.#lacksWrites && !hasDiverged;
     const paths = isSafe ? [] : tree.listEarlyZnodes(sampleZnodeCount);
     const creationByPath = new Map(paths.map((path) => [path, tree.describeCreation(path)]));
