@@ -86,13 +86,15 @@ export class Runner {
       print("== the build failed, so the remaining checks did not run");
       return this.#finish(1);
     }
-    const [first, foreground, background, last] = ["first", "foreground", "background", "last"].map((phase) =>
+    const phases = ["first", "foreground", "packaging", "background", "last"];
+    const [first, foreground, packaging, background, last] = phases.map((phase) =>
       otherChecks.filter((check) => check.phase === phase),
     );
     await this.#runInOrder(first, false);
     await Promise.all([
       this.#runInOrder(foreground, false),
-      this.#runInOrder(background, foreground.length > 0),
+      this.#runInOrder(packaging, false),
+      this.#runInOrder(background, foreground.length + packaging.length > 0),
     ]);
     await this.#runInOrder(last, false);
     return this.#finish(0);

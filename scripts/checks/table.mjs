@@ -12,7 +12,7 @@
 import { UserError } from "../commands.mjs";
 
 /**
- * @typedef {"first" | "foreground" | "background" | "last"} Phase
+ * @typedef {"first" | "foreground" | "packaging" | "background" | "last"} Phase
  *
  * @typedef {object} Check
  * @property {string} name
@@ -26,12 +26,13 @@ import { UserError } from "../commands.mjs";
  */
 
 /**
- * When each group runs; the default is "foreground". The results of the background groups do not depend on
- * timing, so they run beside the foreground groups at a lower priority. The first and the last groups run alone.
+ * When each group or check runs. The default is "packaging" for a release group, and otherwise "foreground".
+ * Both mostly wait, so they run beside each other. The results of the background groups do not depend on
+ * timing, so they run at the same time at a lower priority. The first and the last checks run alone.
  *
  * @type {Record<string, Phase | undefined>}
  */
-const phaseByGroup = {
+const phaseByName = {
   1: "first",
   2: "first",
   5: "background",
@@ -44,6 +45,10 @@ const phaseByGroup = {
   heavy: "last",
   availability: "last",
   failover: "last",
+  // These rebuild dist, which the other checks run.
+  "engines/debian-package": "last",
+  "packages/managers": "last",
+  "packages/testing-guide": "last",
 };
 
 /** The groups for packaging, platforms, third-party systems, other versions and extreme sizes. */
@@ -271,11 +276,12 @@ export function parseRows(rows) {
     if (match === null) throw new UserError(`scripts/checks/table.mjs has an invalid row: ${row}`);
     const [, fullName, group, shortName, minutes, reads, needs, command] = match;
     const isTier = /^\d$/.test(group);
+    const isRelease = releaseGroups.includes(group);
     return {
       name: isTier ? shortName : fullName,
       group,
-      schedule: isTier ? "ci" : releaseGroups.includes(group) ? "release" : "nightly",
-      phase: phaseByGroup[group] ?? "foreground",
+      schedule: isTier ? "ci" : isRelease ? "release" : "nightly",
+      phase: phaseByName[fullName] ?? phaseByName[group] ?? (isRelease ? "packaging" : "foreground"),
       limitMinutes: Number(minutes),
       readsDocs: reads === "docs",
       needs: needs.match(/\S+/g) ?? [],

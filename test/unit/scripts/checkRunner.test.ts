@@ -103,6 +103,17 @@ describe(".ci/run and npm run nightly", () => {
       expect([run(commandLine).status, takeTrace()], commandLine).to.deep.equal([0, expectedTrace]);
   });
 
+  it("runs the release groups beside the others, except for a check that rebuilds dist", () => {
+    // Each end of the pipe waits for the other.
+    execFileSync("mkfifo", [join(dir, "pipe")]);
+    setTable(
+      `packages/managers | 1 | code | | ${trace("managers")}`,
+      `kill/loop | 0.1 | code | | cat ../pipe && ${trace("both")}`,
+      `systems/kafka | 0.1 | code | | echo >../pipe && ${trace("both")}`,
+    );
+    expect([run(".ci/run --all").status, takeTrace()]).to.deep.equal([0, "both both managers"]);
+  });
+
   it("runs nothing if a name or an option is unknown", () => {
     setTable(`kill/loop | 1 | code | | ${trace("loop")}`);
     for (const commandLine of ["nightly kill ensembel", "nightly ''", ".ci/run loop", "nightly --resum"])
