@@ -170,11 +170,9 @@ export class HistoryGuard {
    */
   #isEpochReused(history: HistoryId | null, epoch: number): boolean {
     const { lastZxid, epochs } = this.#data;
-    // An interrupted synchronization can have logged transactions of the epoch, but not yet its ID.
-    if (history === null || history.id !== this.history?.id || epochs.current !== epoch) return false;
-    return (
-      getEpoch(lastZxid) === epoch && getCounter(lastZxid) > 0 && history.epochId !== this.history.epochId
-    );
+    if (history === null || history.id !== this.history?.id || this.history.epochId === 0n) return false;
+    const hasTxns = epochs.current === epoch && getEpoch(lastZxid) === epoch && getCounter(lastZxid) > 0;
+    return hasTxns && history.epochId !== this.history.epochId;
   }
 
   /** Returns whether the leader of `epoch`, whose data ended at `leaderZxid`, may lack committed writes. */
@@ -203,8 +201,10 @@ export class HistoryGuard {
     const history = this.#leaderHistory;
     if (history?.id !== record.history?.id)
       return kind === "current" ? this.#update({ history, epoch, isCommitted: false }) : null;
-    // The ID of the epoch describes the data, so it changes only with it.
-    return this.#update({ epoch: Math.max(epoch, record.epoch), ...(kind === "current" && { history }) });
+    if (kind === "current") return this.#update({ history, epoch: Math.max(epoch, record.epoch) });
+    // The data has no ID for this epoch yet, and gets none if ZooKeeper completes the synchronization.
+    const ownHistory = record.history && { ...record.history, epochId: 0n };
+    return epoch > record.epoch ? this.#update({ history: ownHistory, epoch }) : null;
   }
 
   /** Called when this member starts serving clients, and when it activates a configuration afterward. */

@@ -126,4 +126,18 @@ describe("PeerHistory", () => {
     history.onLogged(2n);
     expect(calls.slice(2)).to.deep.equal(["done", "next election at 2"]);
   });
+
+  it("does not take an epoch that ZooKeeper has synchronized for a reused one", () => {
+    const { history, data } = createHistory();
+    const identity = { id: 7n, baseZxid: 0n, firstEpoch: 1, originTimeMs: 0n, epochId: 1n };
+    data.historyRecord = { history: identity, epoch: 1, isCommitted: true, sharedConfigVersion: 0n };
+    const leaderIdentity = { ...identity, epochId: 2n };
+    history.admitLeader(leaderIdentity, 2);
+    history.guard.prepareRecord("accepted", 2);
+    data.epochs.current = 2;
+    data.lastZxid = 0x2_0000_0001n;
+    expect(history.admitLeader(leaderIdentity, 2)).to.equal("sync");
+    history.guard.prepareRecord("current", 2);
+    expect(history.admitLeader({ ...identity, epochId: 3n }, 2)).to.equal("snapshot");
+  });
 });
