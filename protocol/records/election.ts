@@ -89,7 +89,7 @@ export const HistoryId = record("HistoryId", {
   firstEpoch: int,
   /** The ctime of the oldest inherited znode that is not ephemeral, or 0 if there is none. */
   originTimeMs: long,
-  /** A random ID of the current epoch, which tells two uses of one epoch number apart. */
+  /** A random ID of the accepted epoch, which tells two uses of one epoch number apart. */
   epochId: long,
 });
 export type HistoryId = Infer<typeof HistoryId>;

@@ -170,7 +170,7 @@ export class HistoryGuard {
    */
   #isEpochReused(history: HistoryId | null, epoch: number): boolean {
     const { lastZxid, epochs } = this.#data;
-    if (history === null || history.id !== this.history?.id || this.history.epochId === 0n) return false;
+    if (history === null || history.id !== this.history?.id) return false;
     const hasTxns = epochs.current === epoch && getEpoch(lastZxid) === epoch && getCounter(lastZxid) > 0;
     return hasTxns && history.epochId !== this.history.epochId;
   }
@@ -201,10 +201,9 @@ export class HistoryGuard {
     const history = this.#leaderHistory;
     if (history?.id !== record.history?.id)
       return kind === "current" ? this.#update({ history, epoch, isCommitted: false }) : null;
-    if (kind === "current") return this.#update({ history, epoch: Math.max(epoch, record.epoch) });
-    // The data has no ID for this epoch yet, and gets none if ZooKeeper completes the synchronization.
-    const ownHistory = record.history && { ...record.history, epochId: 0n };
-    return epoch > record.epoch ? this.#update({ history: ownHistory, epoch }) : null;
+    // The ID of an epoch that is used for a second time is adopted only with its data.
+    const isAdopted = kind === "current" || epoch > record.epoch;
+    return isAdopted ? this.#update({ history, epoch: Math.max(epoch, record.epoch) }) : null;
   }
 
   /** Called when this member starts serving clients, and when it activates a configuration afterward. */

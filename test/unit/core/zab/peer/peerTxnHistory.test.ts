@@ -137,7 +137,8 @@ describe("PeerHistory", () => {
     data.epochs.current = 2;
     data.lastZxid = 0x2_0000_0001n;
     expect(history.admitLeader(leaderIdentity, 2)).to.equal("sync");
-    history.guard.prepareRecord("current", 2);
+    // A second write of the record would slow down every election.
+    expect(history.guard.prepareRecord("current", 2)).to.equal(null);
     expect(history.admitLeader({ ...identity, epochId: 3n }, 2)).to.equal("snapshot");
   });
 });
