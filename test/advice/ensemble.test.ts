@@ -295,7 +295,7 @@ describe("advice for an ensemble member", function () {
     forgetShutdown(first);
     for (const name of readdirSync(getSnapshotDir(first)))
       if (/^snapshot\.(?!0$)/.test(name)) rmSync(join(getSnapshotDir(first), name));
-    await launchUntil(first, /is older than the accepted epoch/);
+    await launchUntil(first, /belongs to another history/);
     corruptLog(first);
     const advice = await runDoctorOnHost(first);
     expect(advice).not.to.include("stop this server");
@@ -304,12 +304,11 @@ describe("advice for an ensemble member", function () {
       /keep this server running.*run: (.*) <a serving member> (.*?)\. /,
     );
     await runCommand(`cd ${first.dir}; ${command} ${getAddress(second)} ${output}`);
-    const isLeader = async (member: TestMember): Promise<boolean> =>
-      (await readAll(connect(clientPort, getHost(member.sid)).end("srvr"))).includes("Mode: leader");
-    const leader = (await isLeader(second)) ? second : third;
-    await leader.stop();
-    await waitFor("the corrupt member leads", () => isLeader(first), { timeoutMs: 60_000, intervalMs: 50 });
-    await start(leader);
+    expect(advice).to.include("move version-2 out of their dataDir and dataLogDir");
+    await Promise.all([second.stop(), third.stop()]);
+    for (const member of [second, third]) wipe(member);
+    await start(second, third);
+    expect(await readAll(connect(clientPort, getHost(first.sid)).end("srvr"))).to.include("Mode: leader");
     await expectRecovered();
     await runCommand(`zabra import ${first.dir}/newer.jsonl --server ${getAddress(first)} --yes`);
     await expectZnodes(getAddress(first), [...paths, "/newer"]);

@@ -192,12 +192,13 @@ async function findOwnZxid(
   return lockOwner === null || zxid < 0n ? zxid : makeZxid(getEpoch(zxid), 0);
 }
 
-/** A member without a leader serves no backup, but its higher epoch makes it win the next election. */
+/** A member without a leader serves no backup, but it wins an election against empty members. */
 const rescueFromMemoryHint =
   "keep this server running, because its memory may hold the only complete copy. The next step discards " +
   "the serving members' data, so stop their clients, and run: zabra export --server <a serving member> -o " +
-  "newer.jsonl. Then stop their leader until this server leads, start it again, and rerun zabra " +
-  "doctor. Afterward, zabra import can add the lines that you need from newer.jsonl";
+  "newer.jsonl. Then stop them, and move version-2 out of their dataDir and dataLogDir. Start them again, so " +
+  "that this server leads, and rerun zabra doctor. Afterward, zabra import can add the lines that you need " +
+  "from newer.jsonl";
 
 /** Makes the rescue the only advice to start, join or repair this server. */
 function adviseRescue(findings: readonly Finding[], location: DataLocation, ownZxid: bigint): Finding[] {
