@@ -9,7 +9,7 @@ const seedCount = process.env["SEED"] === undefined ? Number(process.env["SEEDS"
 const stepCount = 60;
 
 describe("storage crash simulation", function () {
-  this.timeout(seedCount * 20_000);
+  this.timeout(Math.max(this.timeout(), seedCount * 20_000));
 
   const totals: StorageStats = {
     txns: 0,

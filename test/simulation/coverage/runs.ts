@@ -11,7 +11,7 @@ export async function runSimulations(
   seedCount: number,
   onProgress: (text: string) => void,
 ): Promise<string[]> {
-  const mocha = new Mocha({ reporter: "dot", timeout: 0 });
+  const mocha = new Mocha({ reporter: "dot" });
   mocha.suite.emit("pre-require", globalThis, "", mocha);
   await import("../disk.test.ts");
   await import("../faults.test.ts");
@@ -21,6 +21,8 @@ export async function runSimulations(
   await import("../leaderWithoutLeases.test.ts");
   await import("../memberRestart.test.ts");
   await import("../silentLeader.test.ts");
+  // The check runs at a low priority, and has its own time limit.
+  mocha.suite.eachTest((test) => void test.timeout(0));
   const failedCount = await new Promise<number>((resolve) => mocha.run(resolve));
   const failures = failedCount === 0 ? [] : [`${failedCount} disk simulations failed`];
   const resetMemoryPool = installMemoryPool();
