@@ -74,6 +74,9 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
   "cli/doctor/healthChecks.ts": {
     "Delete the znodes that you": "accepts writes again after the subtree that fills the memory is deleted",
   },
+  "cli/doctor/peerChecks.ts": {
+    "move version-2 out of their": "keeps the memory of a corrupt member that is ahead",
+  },
   "cli/doctor/podHints.ts": {
     "remount the transaction log volume": "keeps all writes if a pod without its log volume is",
     "--repair": "pod is repaired with the printed command",
@@ -210,6 +213,7 @@ export const testedAdvice: Readonly<Record<string, Readonly<Record<string, strin
     "mount or restore its target": "serves the data once the target of a symlink is mounted",
   },
   "server/disk/serverDisk.ts": {
+    "Mount its volume again": "keeps all writes if a log volume that disappears at runtime is mounted again",
     "unmount it or reboot before": "keeps all writes after a reboot drops a failed write from the page cache",
   },
   "server/disk/snapshotAndRestore.ts": {

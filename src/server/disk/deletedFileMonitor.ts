@@ -30,8 +30,8 @@ export class DeletedFileMonitor {
   #unmountedVolume: string | undefined;
 
   /**
-   * @param isStandalone If so, version-2 in `dirs` is created again if it is deleted. A member's directory also
-   *   held its epochs, and the other members have its data.
+   * @param isStandalone If so, version-2 in `dirs` is created again if it is deleted. A member's directory
+   *   also held its epochs, and the other members have its data.
    */
   constructor(replace: () => Promise<boolean>, dirs: readonly string[], isStandalone: boolean, log: Log) {
     this.#dirs = [...new Set(dirs)];
