@@ -22,7 +22,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   "src/core/storage/logDirectoryId.ts": {
     "restoreId: record !== null -> true":
       "No file is listed under the name null. The condition saves only a listing.",
-    "markComplete: !(await hasId()) -> true":
+    "#expectDirectory: !(await hasId()) -> true":
       "Each step of the block does nothing if the directory has its ID. The condition saves only reads.",
     "#expectId: this.#id !== null -> true":
       "Each caller has assigned or checked the ID. The condition narrows the type.",

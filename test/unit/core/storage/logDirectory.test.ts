@@ -37,11 +37,11 @@ function readText(directory: string, name: string): string | null {
   return bytes === undefined ? null : Buffer.from(bytes).toString();
 }
 
-async function start(changes: Files = {}, memberDirs = dirs) {
+async function start(changes: Files = {}, memberDirs = dirs, isMember = true) {
   createDisk(changes);
   const random = new SeededRandom(1);
   const logDirectory = new LogDirectory(disk, memberDirs, () => random.next());
-  return { logDirectory, files: await logDirectory.findFiles(true, true) };
+  return { logDirectory, files: await logDirectory.findFiles(true, isMember) };
 }
 
 /** Repeats the recovery after a graceful shutdown at zxid 7. */
@@ -175,4 +175,90 @@ describe("LogDirectory", () => {
       expect(readText("/data", "newestLog")).to.equal(`log.${logNumber}`);
     });
   });
+});
+
+describe("the record of the newest log", () => {
+  const noId: Files = { "/data/expectedDirectoryId": null };
+  /** A data directory that held its own logs, which are gone. */
+  const deletedLogs: Files = { ...noId, ...noLogDir };
+  const backup: Files = { "/data/snapshot.0": null, "/data/snapshot.3": "x" };
+  const otherId: Files = { "/logs/directoryId": "B" };
+  const readRecord = (): string | null => readText("/data", "newestLog");
+
+  for (const [title, changes, hasLostLogs, serverDirs = dirs, isMember = false] of [
+    ["identifies a directory with an emptied ID", { "/logs/directoryId": "" }, false],
+    ["identifies a directory with later logs", { ...noLogDir, "/logs/log.9": "x" }, false],
+    ["does not identify a directory with earlier logs", { ...noLogDir, "/logs/log.1": "x" }, true],
+    ["shows that nothing was logged yet", { ...otherId, "/data/newestLog": "none" }, false],
+    ["does not count without a snapshot", { ...otherId, "/data/snapshot.0": null }, false],
+    ["reveals deleted logs", { ...deletedLogs, ...backup, "/data/snapshot.4": "x" }, true, sharedDirs],
+    ["does not count for a backup without logs", { ...deletedLogs, ...backup }, false, sharedDirs],
+    ["remembers deleted logs", { "/data/newestLog": "lost" }, true],
+    ["is not needed to miss a member's directory", { ...deletedLogs, ...backup }, true, dirs, true],
+  ] as const)
+    it(title, async () => {
+      const { logDirectory } = await start(changes, serverDirs, isMember);
+      expect(logDirectory.verdict).to.include({ hasLostLogs });
+    });
+
+  it("records no loss if a standalone server's logs are still in dataDir", async () => {
+    const error = await start({ ...deletedLogs, "/data/log.5": "x" }, dirs, false).catch(String);
+    expect([typeof error, readText("/data", "expectedDirectoryId")]).to.deep.equal(["string", null]);
+  });
+
+  for (const [title, changes, record] of [
+    ["follows a new log in dataDir", { "/data/log.5": "x" }, "log.9"],
+    ["does not follow a new log after a loss", {}, "log.5"],
+  ] as const)
+    it(title, async () => {
+      const { logDirectory } = await start({ ...deletedLogs, ...changes }, sharedDirs);
+      logDirectory.onLogCreated("log.9");
+      await logDirectory.drained;
+      expect(readRecord()).to.equal(record);
+    });
+
+  it("marks deleted logs once before a new log is created, until the data is complete", async () => {
+    const { logDirectory } = await start(deletedLogs, sharedDirs);
+    await logDirectory.checkNotReplaced();
+    disk.faultInjector = ({ path }) => createDiskError("EIO", path);
+    await logDirectory.checkNotReplaced();
+    disk.faultInjector = null;
+    expect(readRecord()).to.equal("lost");
+    await logDirectory.markComplete();
+    await logDirectory.checkNotReplaced();
+    expect(readRecord()).to.equal("none");
+  });
+
+  it("is kept while another volume is mounted", async () => {
+    const { logDirectory } = await start(otherId);
+    await logDirectory.checkNotReplaced();
+    expect(readRecord()).to.equal("log.5");
+  });
+
+  for (const [title, changes, zxid, record] of [
+    ["is cleared before all logs are removed", {}, 3n, "none"],
+    ["is kept if a log remains", {}, 5n, "log.5"],
+    ["is kept before another volume's logs are removed", otherId, 3n, "log.5"],
+    ["is not created before logs are removed", { "/data/newestLog": null }, 3n, null],
+  ] as const)
+    it(title, async () => {
+      const { logDirectory } = await start(changes);
+      await logDirectory.beforeRemovingLogs(zxid);
+      expect(readRecord()).to.equal(record);
+    });
+
+  for (const [record, isRequired] of [
+    ["lost", true],
+    ["log.9", true],
+    ["log.1", false],
+  ] as const)
+    it(`${isRequired ? "must" : "need not"} be replaced if it is ${record} when the data is complete`, async () => {
+      const { logDirectory } = await start({ "/data/newestLog": record });
+      disk.faultInjector = ({ path }) => (path.includes("newestLog") ? createDiskError("EIO", path) : null);
+      const hasFailed = await logDirectory.markComplete().then(
+        () => false,
+        () => true,
+      );
+      expect(hasFailed).to.equal(isRequired);
+    });
 });
