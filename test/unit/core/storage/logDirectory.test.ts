@@ -254,7 +254,7 @@ describe("the record of the newest log", () => {
   ] as const)
     it(`${isRequired ? "must" : "need not"} be replaced if it is ${record} when the data is complete`, async () => {
       const { logDirectory } = await start({ "/data/newestLog": record });
-      disk.faultInjector = ({ path }) => (path.includes("newestLog") ? createDiskError("EIO", path) : null);
+      disk.faultInjector = ({ name, path }) => (name === "write" ? createDiskError("EIO", path) : null);
       const hasFailed = await logDirectory.markComplete().then(
         () => false,
         () => true,

@@ -8,6 +8,7 @@ import {
 } from "../../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
+import { expireReports } from "../../../../../src/core/zab/election/memberListGuard.ts";
 import { decodeNotification } from "../../../../../src/core/zab/election/notifications.ts";
 import { VoterTable } from "../../../../../src/core/zab/election/voters.ts";
 import type {
@@ -361,5 +362,19 @@ describe("a server whose voters report another member list", () => {
     receive(1n, { leader: 4n, senderConfig: createMajorityConfig([1n, 2n, 4n]) });
     election.tick(6000);
     expect(election.logicalClock).to.equal(1n);
+  });
+});
+
+describe("a report of another member list", () => {
+  it("expires after five seconds, unless its voter has a leader", () => {
+    const voters = new VoterTable();
+    const report = { config: {} as ElectionConfig, candidate: 2n, hasOtherVoters: true, receivedMs: 0 };
+    voters.update(2n).looking.report = { ...report, hasLeader: false };
+    voters.update(3n).looking.report = { ...report, hasLeader: true };
+    const reporters = [4999, 5000].map((nowMs) => {
+      expireReports(voters, nowMs);
+      return voters.filter(({ looking }) => looking.report !== null);
+    });
+    expect(reporters).to.deep.equal([[2n, 3n], [3n]]);
   });
 });
