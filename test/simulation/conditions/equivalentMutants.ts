@@ -20,6 +20,8 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     '#sendLeaderInfo: this.#phase !== "acceptedOnDisk" -> true': onlyAsserted,
   },
   "src/core/storage/logDirectoryId.ts": {
+    "findFiles: newestLog !== null -> true":
+      "The recorded log is compared only with a log that exists. The condition narrows the type.",
     "restoreId: record !== null -> true":
       "No file is listed under the name null. The condition saves only a listing.",
     "#expectDirectory: !(await hasId()) -> true":
@@ -30,6 +32,12 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   "src/core/storage/finalSnapshot.ts": {
     "readShutdownZxid: isError(error) -> true":
       "A file system rejects only with errors. The condition narrows the type.",
+  },
+  "src/core/zab/peer/historyGuard.ts": {
+    "#lacksOrigin: timeMs > 0n -> true":
+      "The time 0 is found only in a tree without persistent znodes, which lacks no origin either way.",
+    "onNotification: history === undefined -> false":
+      "An entry without an identity is read like a missing one. The condition narrows the type.",
   },
   "src/core/zab/peer/learnerManager.ts": {
     "start: !isParticipant -> true":

@@ -105,4 +105,16 @@ describe("CommitTracker", () => {
   it("reads the stored zxid even if read-only mode is disabled", () => {
     expect(new TestPeer(false, 5n).commitTracker.committedZxid).to.equal(5n);
   });
+
+  it("ignores a stored zxid that the data does not reach", () => {
+    expect(new TestPeer(false, 6n).commitTracker.committedZxid).to.equal(0n);
+  });
+
+  it("does not note the start of an epoch", () => {
+    const peer = new TestPeer(false);
+    peer.commit(2n << 32n);
+    peer.commitTracker.onEstablished(peer.server, 0);
+    peer.commitTracker.tick(1000);
+    expect(peer.notedZxids).to.deep.equal([]);
+  });
 });

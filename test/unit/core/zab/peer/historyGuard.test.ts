@@ -183,7 +183,12 @@ describe("HistoryGuard", () => {
     const truncations: [string, Changes, Sync, number][] = [
       ["uncommitted transactions", { committedZxid: early }, { leaderZxid: early }, 0],
       ["committed transactions", committed, {}, 1],
-      ["committed transactions without a client's znode", { ...committed, ...noClientData }, {}, 0],
+      [
+        "committed transactions without a client's znode",
+        { ...committed, ...noClientData },
+        { leaderZxid: early },
+        0,
+      ],
       ["the start of an epoch", { committedZxid: makeZxid(3, 0) }, { epoch: 4 }, 0],
       ["transactions for a leader without an identity", {}, { history: null }, 1],
       ["transactions of a reused epoch", {}, { history: reused, epoch: 2 }, 1],

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { writeEpoch } from "../../../../../src/core/storage/epochFiles.ts";
 import { PeerDisk } from "../../../../../src/core/zab/peer/peerDisk.ts";
 import { ZabraError } from "../../../../../src/util/zabraError.ts";
-import { SimulatedDisk } from "../../../../simulation/simulatedDisk.ts";
+import { createDiskError, SimulatedDisk } from "../../../../simulation/simulatedDisk.ts";
 import { noop, stub } from "./fixtures.ts";
 
 /** Creates a disk whose storage records each call, and resolves it with the entry in `results`. */
@@ -19,7 +19,15 @@ async function setUp(
       if (results[name] instanceof Error) throw results[name];
       return results[name];
     };
-  const methods = ["hasDeletedFiles", "drain", "takeSnapshot", "truncateAfter", "recover", "replayTail"];
+  const methods = [
+    "hasDeletedFiles",
+    "drain",
+    "takeSnapshot",
+    "truncateAfter",
+    "recover",
+    "replayTail",
+    "copyCurrentData",
+  ];
   const storage = {
     ...Object.fromEntries(methods.map((name) => [name, record(name)])),
     needsLogs: results["needsLogs"] === true,
@@ -44,7 +52,11 @@ async function setUp(
   await fileSystem.makeDirectory("/data");
   for (const kind of ["accepted", "current"] as const) await writeEpoch(fileSystem, "/data", kind, 1);
   const options = { dir: "/data", maxJuteLength: 1024, snapshotSizeFactor };
-  return { disk: new PeerDisk(options, stub(data), stub(storage), fileSystem, stub(listener)), calls };
+  return {
+    disk: new PeerDisk(options, stub(data), stub(storage), fileSystem, stub(listener)),
+    calls,
+    fileSystem,
+  };
 }
 
 describe("PeerDisk", () => {
@@ -69,6 +81,22 @@ describe("PeerDisk", () => {
       await disk.drained;
       expect(calls).to.deep.equal(expectedCalls);
     });
+
+  it("does not complete an epoch that it cannot write", async () => {
+    const { disk, calls, fileSystem } = await setUp();
+    fileSystem.faultInjector = ({ path }) => createDiskError("EIO", path);
+    disk.writeEpoch("accepted", 2, () => calls.push("done"));
+    await disk.drained;
+    expect(calls).to.deep.equal(["error"]);
+  });
+
+  it("does not truncate data that it could not copy", async () => {
+    const { disk, calls } = await setUp({ copyCurrentData: new Error("the disk is full") });
+    disk.copyCurrentData(5n, noop);
+    disk.truncate(3n, noop);
+    await disk.drained;
+    expect(calls).to.deep.equal(["copyCurrentData", "error"]);
+  });
 
   it("lifts the size limit of a DIFF on request, unless DIFFs from disk are disabled", async () => {
     for (const [isAnySize, snapshotSizeFactor, factor] of [

@@ -108,6 +108,20 @@ describe("PeerHistory", () => {
     });
   });
 
+  it("copies its data for an unknown history only if it truncates applied transactions", () => {
+    for (const [zxid, expectedCalls] of [
+      [1n, ["copyCurrentData 2", "truncate 1"]],
+      [2n, ["truncate 2"]],
+    ] as const) {
+      const { history, data, calls } = createHistory();
+      Object.defineProperty(data.tree, "hasClientData", { value: true });
+      data.lastZxid = 2n;
+      history.admitLeader(null, 2);
+      history.truncate(zxid, () => undefined);
+      expect(calls).to.deep.equal(expectedCalls);
+    }
+  });
+
   it("does not defer transactions that a restore has passed", () => {
     const { history, data } = createHistory();
     data.lastZxid = 9n;

@@ -17,6 +17,7 @@ class TestPeer {
   readonly clock = { monotonicMs: 0, wallMs: 0 };
   readonly events: string[] = [];
   readonly warnings: string[] = [];
+  readonly stateWrites: string[] = [];
   readonly data: PeerData;
   readonly peer: QuorumPeer;
   readonly server = {
@@ -47,11 +48,13 @@ class TestPeer {
       0n,
     );
     Object.assign(this.data, dataState, { replace: noop });
+    if ("hasLostLogs" in dataState) this.data.markLogsLost();
     const defer = (done: () => void) => this.#diskCallbacks.push(done);
     const io = {
       disk: {
         whenIdle: defer,
-        writeHistoryRecord: noop,
+        writeHistoryRecord: () => this.stateWrites.push("history"),
+        rewriteEpochs: () => this.stateWrites.push("epochs"),
         noteCommittedZxid: noop,
         writeCommittedZxid: noop,
         writeEpoch: (_kind: string, _epoch: number, done: () => void) => defer(done),
@@ -618,5 +621,76 @@ describe("a restore", () => {
     expect(member.events).to.not.include("restored true");
     member.endRole();
     expect(member.events).to.include("restored true");
+  });
+});
+
+describe("a peer with an identity", () => {
+  const history = { id: 1n, baseZxid: 0n, firstEpoch: 1, originTimeMs: 0n, epochId: 1n };
+  const historyRecord = { history, epoch: 1, isCommitted: true, sharedConfigVersion: null };
+  const otherHistory = { history: { ...history, id: 2n } };
+
+  function createMember(options: object = {}, dataState: object = {}): TestPeer {
+    const member = new TestPeer(options, { historyRecord, ...dataState });
+    Object.assign(member.data.tree, { hasClientData: true });
+    return member;
+  }
+
+  function serve(member: TestPeer): TestPeer {
+    member.follow().peer.onEstablished(stub({ kind: "learner" }), 1);
+    member.stateWrites.length = 0;
+    return member;
+  }
+
+  it("reports another history only if a member has it", () => {
+    const member = createMember().receive(4n, otherHistory);
+    expect(member.peer.getConnectivity()).not.to.have.property("hasOtherHistory");
+    expect(member.receive(2n, otherHistory).peer.getConnectivity()).to.include({ hasOtherHistory: true });
+  });
+
+  it("waits a second for further members before it warns of another history", () => {
+    const member = createMember().tick(500).receive(2n, otherHistory).tick(500);
+    expect(member.warnings).to.deep.equal([]);
+    expect(member.tick(500).warnings.join()).to.include("another history");
+  });
+
+  it("warns of another history although a leader is reported", () => {
+    const member = createMember({ config: createConfig("1,2,3,4,5") }).receive(4n, otherHistory);
+    member.receive(2n, { state: FOLLOWING, leader: 3n });
+    expect(member.tick(1000).warnings.join()).to.include("another history");
+  });
+
+  for (const isLasting of [true, false])
+    it(`warns ${isLasting ? "again of a lasting" : "no more of a passing"} conflict after another warning`, () => {
+      const member = createMember({}, { hasLostLogs: true }).tick(1000).receive(2n, otherHistory);
+      if (!isLasting) member.peer.onElectionConnectionLost(2n);
+      expect(member.tick(1000).warnings).to.have.length(isLasting ? 2 : 1);
+    });
+
+  it("sets no timer for another history while it serves", () => {
+    const member = serve(createMember());
+    expect(member.receive(2n, otherHistory).peer.nextDueMs).to.equal(
+      serve(createMember()).receive(2n).peer.nextDueMs,
+    );
+  });
+
+  it("has a file for an identity, or for its other voters", () => {
+    const records = [{}, { history: null }, { history: null, sharedConfigVersion: 1n }];
+    const members = records.map((changes) =>
+      createMember({}, { historyRecord: { ...historyRecord, ...changes } }),
+    );
+    expect(members.map(({ peer }) => peer.hasHistoryFile)).to.deep.equal([true, false, true]);
+  });
+
+  it("writes its deleted state files again only while it serves", () => {
+    const members = [createMember(), serve(createMember()), serve(createMember())];
+    members[2].peer.stop();
+    for (const { peer } of members) peer.rewriteStateFiles();
+    expect(members.map(({ stateWrites }) => stateWrites)).to.deep.equal([[], ["history", "epochs"], []]);
+  });
+
+  it("records a new member list only once it serves", () => {
+    const members = [createMember().follow(), serve(createMember())];
+    for (const { peer } of members) peer.activateConfig(createConfig("1,2,3,4", 5n), null, 5n);
+    expect(members.map(({ data }) => data.historyRecord.sharedConfigVersion)).to.deep.equal([null, 5n]);
   });
 });
