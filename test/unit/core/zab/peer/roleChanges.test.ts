@@ -666,11 +666,9 @@ describe("a peer with an identity", () => {
       expect(member.tick(1000).warnings).to.have.length(isLasting ? 2 : 1);
     });
 
-  it("sets no timer for another history while it serves", () => {
-    const member = serve(createMember());
-    expect(member.receive(2n, otherHistory).peer.nextDueMs).to.equal(
-      serve(createMember()).receive(2n).peer.nextDueMs,
-    );
+  it("does not warn of another history while it serves", () => {
+    const member = serve(createMember()).receive(2n, otherHistory);
+    expect(member.tick(1000).warnings).to.deep.equal([]);
   });
 
   it("has a file for an identity, or for its other voters", () => {
