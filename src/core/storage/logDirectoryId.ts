@@ -268,14 +268,16 @@ export class LogDirectory {
 
   /** Call this before removing the logs that start after `zxid`, so that a restart does not miss them. */
   async beforeRemovingLogs(zxid: bigint): Promise<void> {
-    if (!this.#isComplete || parseLogName(this.#newestLog ?? "") === null) return;
+    if (!this.#isComplete || this.#newestLog === null) return;
     const retainedLog = await this.#findNewestLog(wrapDiskErrors(this.#disk, "FAILED_DISK"), zxid);
     if (retainedLog === undefined) await this.#replaceRecord("none");
   }
 
-  /** Unlike `#recordNewestLog`, waits for the write, and rejects if it fails. */
+  /**
+   * Unlike `#recordNewestLog`, waits for the write, and rejects if it fails. It also writes an unchanged
+   * record, which a crashed process may not have synced.
+   */
   async #replaceRecord(record: string): Promise<void> {
-    if (record === this.#newestLog) return;
     this.#newestLog = record;
     const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
     const write = this.#pendingWrite.then(() =>

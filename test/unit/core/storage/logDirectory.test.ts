@@ -217,17 +217,27 @@ describe("the record of the newest log", () => {
       expect(readRecord()).to.equal(record);
     });
 
-  it("marks deleted logs once before a new log is created, until the data is complete", async () => {
+  it("marks deleted logs before a new log is created, until the data is complete", async () => {
     const { logDirectory } = await start(deletedLogs, sharedDirs);
     await logDirectory.checkNotReplaced();
-    disk.faultInjector = ({ path }) => createDiskError("EIO", path);
-    await logDirectory.checkNotReplaced();
-    disk.faultInjector = null;
     expect(readRecord()).to.equal("lost");
     await logDirectory.markComplete();
     await logDirectory.checkNotReplaced();
     expect(readRecord()).to.equal("none");
   });
+
+  for (const [record, changeLogs] of [
+    ["none", (logDirectory: LogDirectory) => logDirectory.beforeRemovingLogs(3n)],
+    ["lost", (logDirectory: LogDirectory) => logDirectory.checkNotReplaced()],
+  ] as const)
+    it(`is made durable if a crashed process has left it as ${record}`, async () => {
+      createDisk({ "/data/newestLog.tmp": record });
+      await disk.rename("/data/newestLog.tmp", "/data/newestLog");
+      const logDirectory = new LogDirectory(disk, dirs, () => 0);
+      await logDirectory.findFiles(true, true);
+      await changeLogs(logDirectory);
+      expect(Buffer.from(disk.getDurableFile("/data", "newestLog") ?? []).toString()).to.equal(record);
+    });
 
   it("is kept while another volume is mounted", async () => {
     const { logDirectory } = await start(otherId);
