@@ -260,23 +260,26 @@ export class TreeReader {
     return paths;
   }
 
-  /** Returns the earliest ctime from `minTimeMs` on, or 0 if there is none. Ephemeral znodes do not count. */
-  findFirstCreationMs(minTimeMs = 1): number {
+  /**
+   * Returns the ctime of the znode that was created first, or 0 if there is none. The zxid decides, because
+   * the clocks of two leaders can differ. Ephemeral znodes do not count.
+   * @param onlyTimeMs If set, only the znodes with this ctime count.
+   */
+  findFirstCreationMs(onlyTimeMs?: number): number {
     const { names, slotCount } = this.nodes;
-    let firstMs = Infinity;
-    for (let slot = 0; slot < slotCount; slot++) {
+    const read = (slot: number, field: number): number => {
       const block = this.getStatBlock(slot);
-      const offset = this.getStatOffset(slot) + StatOffset.ctime;
-      const timeMs = block.getInt(offset) * 2 ** 32 + (block.getInt(offset + 4) >>> 0);
-      if (
-        timeMs >= minTimeMs &&
-        timeMs < firstMs &&
-        names.isUsed(slot) &&
-        this.getOwnerKind(slot) !== "normal"
-      )
-        firstMs = timeMs;
+      const offset = this.getStatOffset(slot) + field;
+      return block.getInt(offset) * 2 ** 32 + (block.getInt(offset + 4) >>> 0);
+    };
+    let [firstZxid, firstMs] = [Infinity, 0];
+    for (let slot = 0; slot < slotCount; slot++) {
+      const zxid = read(slot, StatOffset.czxid);
+      if (zxid >= firstZxid || !names.isUsed(slot) || this.getOwnerKind(slot) === "normal") continue;
+      const timeMs = read(slot, StatOffset.ctime);
+      if (timeMs > 0 && timeMs === (onlyTimeMs ?? timeMs)) [firstZxid, firstMs] = [zxid, timeMs];
     }
-    return firstMs === Infinity ? 0 : firstMs;
+    return firstMs;
   }
 
   /** Returns a text that names the transaction that created a znode, or null if the znode does not exist. */

@@ -417,7 +417,14 @@ describe("the origin of a DataTree", () => {
     expect(fixture.tree.findFirstCreationMs()).to.equal(0);
     fixture.create("/container", containerOwner);
     fixture.create("/container/persistent");
-    const times = [1, 2001, 3001].map((minTimeMs) => fixture.tree.findFirstCreationMs(minTimeMs));
+    const times = [undefined, 3000, 2999].map((timeMs) => fixture.tree.findFirstCreationMs(timeMs));
     expect(times).to.deep.equal([2000, 3000, 0]);
+  });
+
+  it("does not move to a later znode from a leader whose clock is behind", () => {
+    const { tree } = new TreeFixture();
+    tree.create("/first", null, openAcl, 0n, -1, 1n, 5000n);
+    tree.create("/later", null, openAcl, 0n, -1, 2n, 4000n);
+    expect(tree.findFirstCreationMs()).to.equal(5000);
   });
 });
