@@ -252,8 +252,10 @@ export class HistoryGuard {
    * @param hasDiverged Whether the tree has a digest mismatch, as it has after a DIFF from another history.
    */
   beforeReceiveSnapshot(zxid: bigint, hasDiverged: boolean): void {
-    const { tree, lastZxid } = this.#data;
-    this.#lacksWrites ||= this.#discardsCommits(zxid);
+    const { tree, lastZxid, corruption } = this.#data;
+    // After later epochs, only the digests show a reused one. Those of ZooKeeper can be wrong.
+    const hasOtherTxns = hasDiverged && corruption === null && this.#leaderHistory !== null;
+    this.#lacksWrites ||= hasOtherTxns || this.#discardsCommits(zxid);
     const isSafe = this.#relation === "safe" && !this.#lacksWrites && !hasDiverged;
     const paths = isSafe ? [] : tree.listEarlyZnodes(sampleZnodeCount);
     const creationByPath = new Map(paths.map((path) => [path, tree.describeCreation(path)]));

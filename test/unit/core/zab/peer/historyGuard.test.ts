@@ -35,9 +35,9 @@ function createMember(changes: Changes = {}) {
     hasClientData: state.hasClientData,
     hasHadClientData: state.hasHadClientData,
     creationByPath: { "/a": "1", "/b": "2" } as Record<string, string>,
-    findFirstCreationMs(fromMs = 0) {
+    findFirstCreationMs(onlyTimeMs?: number) {
       calls.scans++;
-      return state.creationTimes.find((timeMs) => timeMs >= fromMs) ?? 0;
+      return state.creationTimes.find((timeMs) => timeMs === (onlyTimeMs ?? timeMs)) ?? 0;
     },
     listEarlyZnodes: () => (state.hasClientData ? Object.keys(tree.creationByPath) : []),
     describeCreation: (path: string) => tree.creationByPath[path] ?? null,
@@ -46,6 +46,7 @@ function createMember(changes: Changes = {}) {
     tree,
     lastZxid: state.lastZxid,
     dataLoss: state.dataLoss,
+    corruption: state.dataLoss === "corrupt" ? {} : null,
     unlistedObserver: state.isUnlisted ? {} : null,
     epochs: { accepted: state.currentEpoch, current: state.currentEpoch },
     historyRecord: { history: state.history, epoch: 2, isCommitted: true, sharedConfigVersion: null },
@@ -200,6 +201,7 @@ describe("HistoryGuard", () => {
         expect(calls.copies).to.equal(copies);
       });
 
+    const corrupt = { dataLoss: "corrupt" };
     const unknown = { history: null, leaderZxid: early };
     const snapshots: [string, Changes, Sync, number][] = [
       ["its own history", committed, {}, 0],
@@ -214,8 +216,10 @@ describe("HistoryGuard", () => {
         0,
       ],
       ["a zxid before its commits", committed, { zxid: early }, 1],
-      ["the same origin, after a digest mismatch", {}, { hasDiverged: true }, 0],
-      ["another origin, after a digest mismatch", {}, { hasDiverged: true, creationByPath: {} }, 1],
+      ["its own history, after a digest mismatch", {}, { hasDiverged: true }, 1],
+      ["an unknown history, after a digest mismatch", {}, { history: null, hasDiverged: true }, 0],
+      ["the same origin, after corruption", corrupt, { hasDiverged: true }, 0],
+      ["another origin, after corruption", corrupt, { hasDiverged: true, creationByPath: {} }, 1],
       ["an unknown history with one of its znodes", {}, { history: null, creationByPath: { "/b": "2" } }, 0],
       ["an unknown history with other znodes", {}, { history: null, creationByPath: { "/a": "9" } }, 1],
       ["an unknown history that ends earlier", {}, { history: null, zxid: early }, 1],
