@@ -34,8 +34,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       "A file system rejects only with errors. The condition narrows the type.",
   },
   "src/core/zab/peer/historyGuard.ts": {
-    "#lacksOrigin: timeMs > 0n -> true":
-      "The time 0 is found only in a tree without persistent znodes, which lacks no origin either way.",
     "onNotification: history === undefined -> false":
       "An entry without an identity is read like a missing one. The condition narrows the type.",
   },
