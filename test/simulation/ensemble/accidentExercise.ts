@@ -64,10 +64,7 @@ export class AccidentExercise {
     this.#start(sparedSid);
     for (let i = this.#random.nextInt(3); i > 0; i--) {
       await this.#ensemble.advance(this.#random.nextInt(this.#random.chance(0.5) ? 60 : 1000));
-      const sid = this.#random.chance(0.5) ? sparedSid : otherSids[0];
-      // Old copies are not detected after a further election, or if the member loses its unsynced record of
-      // the last commit. See "Faults that are not tolerated" in docs/reliability.md.
-      if (this.accident !== "old copies" || (sid === sparedSid && isGraceful)) this.#ensemble.restart(sid);
+      this.#ensemble.restart(this.#random.chance(0.5) ? sparedSid : otherSids[0]);
     }
     await this.#ensemble.advance(30 * tickTimeMs);
     if (this.accident === "deleted logs") await this.#override(otherSids[0]);
