@@ -91,6 +91,7 @@ export {
   anonymousObserverSid,
   ElectionProtocol,
   initialAddressBytesMax,
+  EpochEntry,
   HistoryId,
   InitialMessage,
   Notification,

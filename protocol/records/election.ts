@@ -1,6 +1,6 @@
 import { JuteError } from "../jute/juteError.ts";
 import type { JuteReader } from "../jute/reader.ts";
-import { codec, long, int, record, type Infer } from "../jute/schema.ts";
+import { codec, long, int, record, vector, type Infer } from "../jute/schema.ts";
 import type { JuteWriter } from "../jute/writer.ts";
 import { getEpoch } from "../zxidAndHex.ts";
 
@@ -80,6 +80,15 @@ export const notificationBytesMax = 1024 * 512;
 const epochlessNotificationBytes = 28;
 const unversionedNotificationBytes = 40;
 
+/** Zabra only: one epoch of a history. */
+export const EpochEntry = record("EpochEntry", {
+  /** A random ID, which tells two uses of one epoch number apart, or 0 if it is unknown. */
+  id: long,
+  /** The epoch's last transaction. In the newest entry, this is the start of the epoch. */
+  endZxid: long,
+});
+export type EpochEntry = Infer<typeof EpochEntry>;
+
 /** Zabra only: names a history, and says where it began. See spec/extensions.md#history-identity. */
 export const HistoryId = record("HistoryId", {
   id: long,
@@ -89,8 +98,8 @@ export const HistoryId = record("HistoryId", {
   firstEpoch: int,
   /** The ctime of the oldest inherited znode that is not ephemeral, or 0 if there is none. */
   originTimeMs: long,
-  /** A random ID of the accepted epoch, which tells two uses of one epoch number apart. */
-  epochId: long,
+  /** The latest epochs that have transactions, oldest first, and then the accepted epoch. */
+  epochs: vector(EpochEntry),
 });
 export type HistoryId = Infer<typeof HistoryId>;
 

@@ -2,7 +2,14 @@ import { formatHex, getEpoch } from "../../../protocol/zxidAndHex.ts";
 import { assert } from "../../util/assert.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { replaceTextFile } from "./atomicFile.ts";
-import { hasErrorCode, wrapDiskErrors, writeAt, type FileHandle, type FileSystem } from "./fileSystem.ts";
+import {
+  datasync,
+  hasErrorCode,
+  wrapDiskErrors,
+  writeAt,
+  type FileHandle,
+  type FileSystem,
+} from "./fileSystem.ts";
 import { isFileListed } from "./findDataFiles.ts";
 
 /**
@@ -12,28 +19,23 @@ import { isFileListed } from "./findDataFiles.ts";
 const committedZxidFileName = "committedZxid";
 const maxZxidFileBytes = 32;
 
-/**
- * @param shouldSync If false, the file is overwritten in place, which costs almost nothing. A power failure
- *   can then leave it outdated or invalid.
- */
-export async function writeCommittedZxid(
-  disk: FileSystem,
-  directory: string,
-  zxid: bigint,
-  shouldSync = true,
-): Promise<void> {
+/** Overwrites the file in place if its length stays the same, which costs the disk only one sector. */
+export async function writeCommittedZxid(disk: FileSystem, directory: string, zxid: bigint): Promise<void> {
   const text = `${formatHex(zxid)}\n`;
-  if (shouldSync) return replaceTextFile(disk, directory, committedZxidFileName, text);
-  const file = await disk.open(`${directory}/${committedZxidFileName}`, "w");
+  const file = await disk.open(`${directory}/${committedZxidFileName}`, "r+").catch(() => null);
   try {
-    await writeAt(
-      file,
-      Uint8Array.from(text, (char) => char.charCodeAt(0)),
-      0,
-    );
+    if (file !== null && (await file.size()) === text.length) {
+      await writeAt(
+        file,
+        Uint8Array.from(text, (char) => char.charCodeAt(0)),
+        0,
+      );
+      return await datasync(file);
+    }
   } finally {
-    await file.close();
+    await file?.close();
   }
+  await replaceTextFile(disk, directory, committedZxidFileName, text);
 }
 
 /**

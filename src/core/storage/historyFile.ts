@@ -29,29 +29,36 @@ export const noHistoryRecord: HistoryRecord = {
   sharedConfigVersion: null,
 };
 
+/** How many epochs an identity lists. A member that has missed more of them copies its data. */
+export const maxEpochEntries = 64;
+
 export function formatHistoryRecord(record: HistoryRecord): string {
   const { history, epoch, isCommitted, sharedConfigVersion } = record;
+  const epochLines = (history?.epochs ?? [])
+    .slice(-maxEpochEntries)
+    .map(({ id, endZxid }) => `epochEnd=${formatHex(endZxid)} ${formatHex(id)}\n`);
   const identity =
     history === null
       ? ""
       : `id=${formatHex(history.id)}\nbaseZxid=${formatHex(history.baseZxid)}\n` +
         `firstEpoch=${history.firstEpoch}\noriginTime=${history.originTimeMs}\n` +
-        `epochId=${formatHex(history.epochId)}\nepoch=${epoch}\ncommitted=${isCommitted}\n`;
+        `${epochLines.join("")}epoch=${epoch}\ncommitted=${isCommitted}\n`;
   return `${identity}otherVoters=${sharedConfigVersion === null ? "none" : formatHex(sharedConfigVersion)}\n`;
 }
+
+const hexLong = "0x[0-7]?[\\da-f]{1,15}";
 
 /** Reads the record. An identity that is missing or invalid is unknown, and other keys are ignored. */
 export async function readHistoryRecord(disk: FileSystem, directory: string): Promise<HistoryRecord> {
   const text = (await readTextFile(wrapDiskErrors(disk, "DISK_FAULT"), directory, historyFileName)) ?? "";
-  const [id, baseZxid, firstEpoch, epoch, version, originTime = "0", epochId = "0"] = [
+  const [id, baseZxid, firstEpoch, epoch, version, originTime = "0"] = [
     "id",
     "baseZxid",
     "firstEpoch",
     "epoch",
     "otherVoters",
     "originTime",
-    "epochId",
-  ].map((key) => new RegExp(`^${key}=(0x[0-7]?[\\da-f]{1,15}|\\d{1,16})$`, "m").exec(text)?.[1]);
+  ].map((key) => new RegExp(`^${key}=(${hexLong}|\\d{1,16})$`, "m").exec(text)?.[1]);
   const sharedConfigVersion = version === undefined ? null : BigInt(version);
   if (id === undefined || baseZxid === undefined || firstEpoch === undefined || epoch === undefined)
     return { ...noHistoryRecord, sharedConfigVersion };
@@ -61,7 +68,13 @@ export async function readHistoryRecord(disk: FileSystem, directory: string): Pr
       baseZxid: BigInt(baseZxid),
       firstEpoch: Number(firstEpoch),
       originTimeMs: BigInt(originTime),
-      epochId: BigInt(epochId),
+      epochs: Array.from(
+        text.matchAll(new RegExp(`^epochEnd=(${hexLong}) (${hexLong})$`, "gm")),
+        (match) => ({
+          id: BigInt(match[2]),
+          endZxid: BigInt(match[1]),
+        }),
+      ),
     },
     epoch: Number(epoch),
     isCommitted: /^committed=true$/m.test(text),

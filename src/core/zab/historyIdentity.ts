@@ -2,11 +2,16 @@
 // docs/design/ensemble.md.
 //
 // DIFFERS: ZooKeeper compares only zxids, so any quorum replaces the data of the remaining members.
-import type { HistoryId } from "../../../protocol/records/election.ts";
+import type { EpochEntry, HistoryId } from "../../../protocol/records/election.ts";
 import { getCounter, getEpoch, makeZxid } from "../../../protocol/zxidAndHex.ts";
 import { readValidEpochs } from "../storage/epochFiles.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
-import { readHistoryRecord, writeHistoryRecord, type HistoryRecord } from "../storage/historyFile.ts";
+import {
+  maxEpochEntries,
+  readHistoryRecord,
+  writeHistoryRecord,
+  type HistoryRecord,
+} from "../storage/historyFile.ts";
 import type { Tree } from "../tree/tree.ts";
 
 /** What a server knows about its own data. */
@@ -53,6 +58,54 @@ export function compareHistories(local: LocalHistory, remote: HistoryId | null):
 }
 
 /**
+ * Returns whether a leader with this server's identity has not continued this server's data, as after a
+ * quorum was rolled back. That includes a leader whose list of epochs no longer reaches back to the data.
+ */
+export function hasForked(
+  own: HistoryId,
+  leader: HistoryId,
+  { lastZxid, committedZxid }: Pick<LocalHistory, "lastZxid" | "committedZxid">,
+): boolean {
+  // Members that were rolled back elect an epoch for a second time, and its zxids name other transactions.
+  const isReused = (zxid: bigint): boolean => {
+    const [ownId, leaderId] = [own, leader].map((history) => findEpoch(history, zxid)?.id ?? 0n);
+    return ownId !== 0n && leaderId !== 0n && ownId !== leaderId;
+  };
+  const lastCommit = [...listEpochsBefore(own, committedZxid).map(({ endZxid }) => endZxid), committedZxid]
+    .filter((zxid) => getCounter(zxid) > 0)
+    .at(-1);
+  if (isReused(lastZxid)) return true;
+  if (lastCommit === undefined || lastCommit <= leader.baseZxid) return false;
+  const entry = findEpoch(leader, lastCommit);
+  if (entry === undefined || isReused(lastCommit)) return true;
+  return entry !== leader.epochs?.at(-1) && entry.endZxid < lastCommit;
+}
+
+/** Returns the identity under which a server whose log ends at `lastZxid` leads `epoch`. */
+export function beginEpoch(
+  history: HistoryId,
+  lastZxid: bigint,
+  epoch: number,
+  random: () => number,
+): HistoryId {
+  // The list can come from a leader that had more data, and failed before it sent that data.
+  const endedEpochs = [
+    ...listEpochsBefore(history, lastZxid),
+    { id: findEpoch(history, lastZxid)?.id ?? 0n, endZxid: lastZxid },
+  ].filter(({ endZxid }) => getCounter(endZxid) > 0);
+  const epochs = [...endedEpochs, { id: createRandomId(random), endZxid: makeZxid(epoch, 0) }];
+  return { ...history, epochs: epochs.slice(-maxEpochEntries) };
+}
+
+function findEpoch({ epochs }: HistoryId, zxid: bigint): EpochEntry | undefined {
+  return epochs?.find(({ endZxid }) => getEpoch(endZxid) === getEpoch(zxid));
+}
+
+function listEpochsBefore({ epochs }: HistoryId, zxid: bigint): EpochEntry[] {
+  return (epochs ?? []).filter(({ endZxid }) => getEpoch(endZxid) < getEpoch(zxid));
+}
+
+/**
  * Creates the identity of data that has none.
  * @param endZxid The last logged zxid, or the start of a later epoch that the data has reached.
  */
@@ -69,11 +122,11 @@ export function createHistoryId(
     baseZxid: isEmpty ? 0n : endZxid,
     firstEpoch,
     originTimeMs: BigInt(tree.findFirstCreationMs()),
-    epochId: 0n,
+    epochs: [],
   };
 }
 
-export function createRandomId(random: () => number): bigint {
+function createRandomId(random: () => number): bigint {
   return BigInt(Math.floor(random() * Number.MAX_SAFE_INTEGER));
 }
 

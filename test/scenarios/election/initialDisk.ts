@@ -44,7 +44,7 @@ export async function createDisk(fields: Fields): Promise<SimulatedDisk> {
       baseZxid,
       firstEpoch: getEpoch(baseZxid) + 1,
       originTimeMs: BigInt(fields.get("origin") ?? 250),
-      epochId: 1n,
+      epochs: [{ id: 1n, endZxid: makeZxid(getEpoch(zxid), 0) }],
     };
     const epoch = Number(fields.get("history-epoch") ?? currentEpoch);
     const record = {

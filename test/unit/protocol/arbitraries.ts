@@ -140,7 +140,7 @@ const notificationArbitrary: fc.Arbitrary<election.Notification> = fc.oneof(
       baseZxid: longArbitrary,
       firstEpoch: fc.integer(),
       originTimeMs: longArbitrary,
-      epochId: longArbitrary,
+      epochs: fc.array(fc.record({ id: longArbitrary, endZxid: longArbitrary })),
     }),
   }),
   fc.record({ ...voteFields, version: fc.constant(0), config: fc.constant("") }),

@@ -10,10 +10,11 @@ import type { EpochKind } from "../../storage/epochFiles.ts";
 import { formatHistoryRecord, type HistoryRecord } from "../../storage/historyFile.ts";
 import type { ElectionConfig } from "../election/types.ts";
 import {
+  beginEpoch,
   compareHistories,
   createHistoryId,
-  createRandomId,
   getEndZxid,
+  hasForked,
   type HistoryRelation,
 } from "../historyIdentity.ts";
 import { readTxnTime } from "../packetCodec.ts";
@@ -42,6 +43,8 @@ export class HistoryGuard {
   #originCheck: { readonly timeMs: bigint; readonly lastZxid: bigint; readonly isMissing: boolean } | null =
     null;
   #relation: HistoryRelation = "safe";
+  /** See `hasForked`. */
+  #hasForked = false;
   /** See `#canLackWrites`. */
   #lacksWrites = false;
   /** The leader's last zxid at its election. */
@@ -143,7 +146,8 @@ export class HistoryGuard {
     const { tree, epochs } = this.#data;
     const endZxid = getEndZxid(lastLoggedZxid, epochs.current);
     const history = this.history ?? createHistoryId(endZxid, tree, epoch, random);
-    this.#leaderHistory = { ...history, epochId: createRandomId(random) };
+    this.#leaderHistory = beginEpoch(history, lastLoggedZxid, epoch, random);
+    this.#hasForked = false;
     return this.#leaderHistory;
   }
 
@@ -153,26 +157,19 @@ export class HistoryGuard {
     if (this.#relation === "other") return "reject";
     if (this.#data.unlistedObserver !== null) return "sync";
     const inheritedZxid = this.#relation === "shorter" ? history?.baseZxid : undefined;
-    const isEpochReused = this.#isEpochReused(history, epoch);
-    this.#lacksWrites = isEpochReused || this.#canLackWrites(inheritedZxid ?? this.#leaderZxid, epoch);
+    const { lastZxid } = this.#data;
+    this.#hasForked =
+      history !== null &&
+      history.id === this.history?.id &&
+      hasForked(this.history, history, { lastZxid, committedZxid: this.getCommittedZxid() });
+    this.#lacksWrites = this.#hasForked || this.#canLackWrites(inheritedZxid ?? this.#leaderZxid, epoch);
     this.#leaderHistory = history;
     // The same zxid can name different transactions in two histories.
     const isAmbiguous =
       history !== null &&
       history.id !== this.history?.id &&
       (this.history !== null || history.baseZxid === 0n);
-    return isEpochReused || (isAmbiguous && this.#data.lastZxid > 0n) ? "snapshot" : "sync";
-  }
-
-  /**
-   * Returns whether this member has transactions from another use of `epoch`. Members that were rolled back
-   * together elect an epoch for a second time, and its zxids then name other transactions.
-   */
-  #isEpochReused(history: HistoryId | null, epoch: number): boolean {
-    const { lastZxid, epochs } = this.#data;
-    if (history === null || history.id !== this.history?.id) return false;
-    const hasTxns = epochs.current === epoch && getEpoch(lastZxid) === epoch && getCounter(lastZxid) > 0;
-    return hasTxns && history.epochId !== this.history.epochId;
+    return this.#hasForked || (isAmbiguous && lastZxid > 0n) ? "snapshot" : "sync";
   }
 
   /** Returns whether the leader of `epoch`, whose data ended at `leaderZxid`, may lack committed writes. */
@@ -201,9 +198,12 @@ export class HistoryGuard {
     const history = this.#leaderHistory;
     if (history?.id !== record.history?.id)
       return kind === "current" ? this.#update({ history, epoch, isCommitted: false }) : null;
-    // The ID of an epoch that is used for a second time is adopted only with its data.
-    const isAdopted = kind === "current" || epoch > record.epoch;
-    return isAdopted ? this.#update({ history, epoch: Math.max(epoch, record.epoch) }) : null;
+    // The epochs of a fork are adopted only with its data. Otherwise, that would cost a second write.
+    const isAdopted = kind === "current" || !this.#hasForked;
+    return this.#update({
+      history: isAdopted ? history : record.history,
+      epoch: Math.max(epoch, record.epoch),
+    });
   }
 
   /** Called when this member starts serving clients, and when it activates a configuration afterward. */
@@ -253,7 +253,7 @@ export class HistoryGuard {
    */
   beforeReceiveSnapshot(zxid: bigint, hasDiverged: boolean): void {
     const { tree, lastZxid, corruption } = this.#data;
-    // After later epochs, only the digests show a reused one. Those of ZooKeeper can be wrong.
+    // Only the digests show a fork within one epoch. Those of ZooKeeper can be wrong.
     const hasOtherTxns = hasDiverged && corruption === null && this.#leaderHistory !== null;
     this.#lacksWrites ||= hasOtherTxns || this.#discardsCommits(zxid);
     const isSafe = this.#relation === "safe" && !this.#lacksWrites && !hasDiverged;

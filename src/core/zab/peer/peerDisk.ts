@@ -84,7 +84,9 @@ export class PeerDisk {
   /** Resolves when the last queued operation has completed. */
   #queueTail: Promise<void> = Promise.resolve();
   #isCopyMissing = false;
-  #pendingNote: Promise<void> | null = null;
+  /** Resolves to whether the last committed zxid has been stored. */
+  #committedZxidWrite = Promise.resolve(true);
+  #queuedCommittedZxid: bigint | null = null;
 
   constructor(
     options: PeerDiskOptions,
@@ -102,7 +104,7 @@ export class PeerDisk {
 
   /** Resolves when all queued disk operations have completed. */
   get drained(): Promise<void> {
-    return this.#queueTail.then(async () => void (await this.#pendingNote));
+    return this.#queueTail.then(async () => void (await this.#committedZxidWrite));
   }
 
   /** See `DiskStorage.beginShutdown`. */
@@ -178,26 +180,24 @@ export class PeerDisk {
   }
 
   /**
-   * Persists the committed zxid. A failure is not fatal: after the next restart, the member only knows
-   * less about its data.
+   * Persists the committed zxid. This runs beside the other operations, so that it never delays an election.
+   * A failure is not fatal: after the next restart, the member only knows less about its data.
    */
   writeCommittedZxid(zxid: bigint): void {
-    this.#enqueue(async () => {
-      await this.#pendingNote;
-      await writeCommittedZxid(this.#fileSystem, this.#options.dir, zxid).catch((error: unknown) =>
-        this.#listener.warn(`cannot store the last committed zxid: ${getErrorMessage(error)}`),
-      );
+    const isQueued = this.#queuedCommittedZxid !== null;
+    this.#queuedCommittedZxid = zxid;
+    if (isQueued) return;
+    this.#committedZxidWrite = this.#committedZxidWrite.then(async (wasStored) => {
+      const latestZxid = this.#queuedCommittedZxid ?? zxid;
+      this.#queuedCommittedZxid = null;
+      try {
+        await writeCommittedZxid(this.#fileSystem, this.#options.dir, latestZxid);
+        return true;
+      } catch (error) {
+        if (wasStored) this.#listener.warn(`cannot store the last committed zxid: ${getErrorMessage(error)}`);
+        return false;
+      }
     });
-  }
-
-  /**
-   * Like `writeCommittedZxid`, but without a sync. It runs beside the other operations, so that it never
-   * delays an election, and is skipped while the previous call is in progress.
-   */
-  noteCommittedZxid(zxid: bigint): void {
-    this.#pendingNote ??= writeCommittedZxid(this.#fileSystem, this.#options.dir, zxid, false)
-      .catch(() => undefined)
-      .finally(() => (this.#pendingNote = null));
   }
 
   /** The reader runs beside the other operations, so that a long sync does not delay them. */

@@ -113,13 +113,13 @@ export class ReadOnlyService {
 }
 
 type CommitTrackerData = Pick<PeerData, "lastZxid">;
-type CommittedZxidStore = Pick<PeerDisk, "readCommittedZxid" | "writeCommittedZxid" | "noteCommittedZxid">;
+type CommittedZxidStore = Pick<PeerDisk, "readCommittedZxid" | "writeCommittedZxid">;
 type EstablishedServer = Pick<ZooKeeperServer, "lastProcessedZxid">;
 
 /** Interval, in ms, at which a serving member checks whether to persist its last committed zxid. */
-const checkIntervalMs = 250;
+const readOnlyIntervalMs = 250;
 /** Without read-only mode, the zxid only has to show roughly what a later leader must not lack. */
-const noteIntervalMs = 1000;
+const defaultIntervalMs = 1000;
 
 /**
  * Tracks whether the tree contains only committed transactions, which read-only mode requires. When the
@@ -127,7 +127,7 @@ const noteIntervalMs = 1000;
  * (`PeerHistory.deferTxns`).
  *
  * A restart replays the entire log, which does not record commits. The last committed zxid is therefore
- * persisted to a file whenever writes pause, and at shutdown. The replayed tree is committed if it ends at
+ * persisted to a file at intervals, and at shutdown. The replayed tree is committed if it ends at
  * that zxid.
  *
  * DIFFERS: ZooKeeper's read-only mode serves everything in the log.
@@ -139,12 +139,11 @@ export class CommitTracker {
   /** The most recent zxid at which the tree was known to contain only committed transactions. */
   #committedZxid: bigint | null = null;
   #persistedZxid: bigint | null = null;
-  #notedZxid = 0n;
   /** The client-facing server, or null unless this member is serving as a leader or learner. */
   #server: EstablishedServer | null = null;
   #nextCheckMs = Number.POSITIVE_INFINITY;
 
-  /** @param isEnabled Whether read-only mode is enabled. If not, the zxid is synced only at shutdown. */
+  /** @param isEnabled Whether read-only mode is enabled. */
   constructor(isEnabled: boolean, data: CommitTrackerData, disk: CommittedZxidStore) {
     this.#isEnabled = isEnabled;
     this.#data = data;
@@ -181,17 +180,15 @@ export class CommitTracker {
   onEstablished(server: EstablishedServer, nowMs: number): void {
     this.#server = server;
     this.#update();
-    this.#nextCheckMs = this.#isEnabled ? nowMs : nowMs + noteIntervalMs;
+    this.#nextCheckMs = this.#isEnabled ? nowMs : nowMs + defaultIntervalMs;
   }
 
   tick(nowMs: number): void {
     if (nowMs < this.#nextCheckMs) return;
-    this.#nextCheckMs = nowMs + (this.#isEnabled ? checkIntervalMs : noteIntervalMs);
-    const previousZxid = this.#committedZxid;
+    this.#nextCheckMs = nowMs + (this.#isEnabled ? readOnlyIntervalMs : defaultIntervalMs);
     this.#update();
-    // Do not sync the zxid while writes continue, because it would be stale immediately.
-    if (this.#isEnabled && this.#committedZxid === previousZxid) this.#store();
-    else this.#note();
+    // The start of an epoch is no transaction, and would replace the last one.
+    if (this.#isEnabled || getCounter(this.committedZxid) > 0) this.#store();
   }
 
   /** Persists the committed zxid when this server stops leading, following or observing, or shuts down. */
@@ -207,14 +204,6 @@ export class CommitTracker {
     // After a restore, `lastZxid` is ahead of the client-facing server and is not committed until a new
     // quorum is established.
     if (this.#server !== null && lastZxid <= this.#server.lastProcessedZxid) this.#committedZxid = lastZxid;
-  }
-
-  #note(): void {
-    const zxid = this.committedZxid;
-    // The start of an epoch is no transaction, and would replace the last one.
-    if (getCounter(zxid) === 0 || zxid === this.#notedZxid) return;
-    this.#notedZxid = zxid;
-    this.#disk.noteCommittedZxid(zxid);
   }
 
   #store(): void {

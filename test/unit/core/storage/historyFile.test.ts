@@ -13,7 +13,10 @@ describe("the history file", () => {
     baseZxid: 0x2_0000_0005n,
     firstEpoch: 3,
     originTimeMs: 1_700_000_000_000n,
-    epochId: 0x2an,
+    epochs: [
+      { id: 0n, endZxid: 0x2_0000_0005n },
+      { id: 0x2an, endZxid: 0x7_0000_0000n },
+    ],
   };
   const record = { history, epoch: 7, isCommitted: true, sharedConfigVersion: 0x1_0000_0000n };
 
@@ -28,7 +31,7 @@ describe("the history file", () => {
   it("has the specified format", async () => {
     const disk = await createDisk();
     expect(Buffer.from(disk.getFile(dir, "historyId") ?? []).toString()).to.equal(
-      "id=0x1fffffffffffff\nbaseZxid=0x200000005\nfirstEpoch=3\noriginTime=1700000000000\nepochId=0x2a\nepoch=7\ncommitted=true\notherVoters=0x100000000\n",
+      "id=0x1fffffffffffff\nbaseZxid=0x200000005\nfirstEpoch=3\noriginTime=1700000000000\nepochEnd=0x200000005 0x0\nepochEnd=0x700000000 0x2a\nepoch=7\ncommitted=true\notherVoters=0x100000000\n",
     );
     expect(await readHistoryRecord(disk, dir)).to.deep.equal(record);
   });

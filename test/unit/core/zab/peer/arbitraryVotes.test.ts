@@ -173,7 +173,6 @@ class FuzzedPeer {
         whenIdle: defer,
         probe: defer,
         writeHistoryRecord: noop,
-        noteCommittedZxid: noop,
         writeEpoch: noop,
         readCommittedZxid: noop,
         writeCommittedZxid: noop,

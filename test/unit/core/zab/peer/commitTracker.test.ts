@@ -3,7 +3,6 @@ import { CommitTracker } from "../../../../../src/core/zab/peer/readOnlyMode.ts"
 
 class TestPeer {
   readonly storedZxids: bigint[] = [];
-  readonly notedZxids: bigint[] = [];
   readonly server = { lastProcessedZxid: 5n };
   readonly data = { lastZxid: 5n };
   readonly commitTracker: CommitTracker;
@@ -11,7 +10,6 @@ class TestPeer {
   constructor(isEnabled = true, storedZxid: bigint | null = null) {
     this.commitTracker = new CommitTracker(isEnabled, this.data, {
       readCommittedZxid: (done) => done(storedZxid),
-      noteCommittedZxid: (zxid) => void this.notedZxids.push(zxid),
       writeCommittedZxid: (zxid) => void this.storedZxids.push(zxid),
     });
     this.commitTracker.load();
@@ -62,15 +60,15 @@ describe("CommitTracker", () => {
     expect(results).to.deep.equal([false, false, true, false]);
   });
 
-  it("syncs the committed zxid only once writes have paused, and notes it until then", () => {
+  it("stores each new zxid once, even the start of an epoch", () => {
     const peer = new TestPeer();
     const { commitTracker, server, storedZxids } = peer;
     commitTracker.onEstablished(server, 0);
-    for (const zxid of [6n, 7n, 7n, 7n]) {
+    for (const zxid of [6n, 7n, 7n, 2n << 32n]) {
       peer.commit(zxid);
       commitTracker.tick(commitTracker.nextDueMs);
     }
-    expect([peer.notedZxids, storedZxids]).to.deep.equal([[6n, 7n], [7n]]);
+    expect(storedZxids).to.deep.equal([6n, 7n, 2n << 32n]);
   });
 
   it("stores nothing if read-only mode is disabled", () => {
@@ -84,22 +82,23 @@ describe("CommitTracker", () => {
     expect(peer.loseQuorum().storedZxids).to.deep.equal([]);
   });
 
-  it("checks for a pause only when the interval has passed", () => {
+  it("checks for commits only when the interval has passed", () => {
     const { commitTracker, server } = new TestPeer();
     commitTracker.onEstablished(server, 0);
     for (const nowMs of [0, 100]) commitTracker.tick(nowMs);
     expect(commitTracker.nextDueMs).to.equal(250);
   });
 
-  it("notes each new zxid once a second, and syncs it at shutdown, if read-only mode is disabled", () => {
+  it("stores each new zxid once a second, and at shutdown, if read-only mode is disabled", () => {
     const peer = new TestPeer(false);
     peer.commitTracker.onEstablished(peer.server, 0);
     for (const nowMs of [999, 1000, 2000]) peer.commitTracker.tick(nowMs);
     peer.commit(6n);
     peer.commitTracker.tick(3000);
-    expect([peer.notedZxids, peer.storedZxids]).to.deep.equal([[5n, 6n], []]);
+    expect(peer.storedZxids).to.deep.equal([5n, 6n]);
+    peer.commit(7n);
     peer.commitTracker.onRoleEnd(true);
-    expect(peer.storedZxids).to.deep.equal([6n]);
+    expect(peer.storedZxids).to.deep.equal([5n, 6n, 7n]);
   });
 
   it("reads the stored zxid even if read-only mode is disabled", () => {
@@ -110,11 +109,11 @@ describe("CommitTracker", () => {
     expect(new TestPeer(false, 6n).commitTracker.committedZxid).to.equal(0n);
   });
 
-  it("does not note the start of an epoch", () => {
+  it("does not store the start of an epoch if read-only mode is disabled", () => {
     const peer = new TestPeer(false);
     peer.commit(2n << 32n);
     peer.commitTracker.onEstablished(peer.server, 0);
     peer.commitTracker.tick(1000);
-    expect(peer.notedZxids).to.deep.equal([]);
+    expect(peer.storedZxids).to.deep.equal([]);
   });
 });

@@ -4,9 +4,19 @@ import { makeZxid } from "../../../../../protocol/zxidAndHex.ts";
 import type { HistoryRecord } from "../../../../../src/core/storage/historyFile.ts";
 import { HistoryGuard } from "../../../../../src/core/zab/peer/historyGuard.ts";
 
-const own: HistoryId = { id: 1n, baseZxid: 0n, firstEpoch: 1, originTimeMs: 0n, epochId: 1n };
+/** Takes the ID, the epoch and the last counter of each entry. */
+const listEpochs = (...entries: [number, number, number][]) =>
+  entries.map(([id, epoch, counter]) => ({ id: BigInt(id), endZxid: makeZxid(epoch, counter) }));
+const own: HistoryId = {
+  id: 1n,
+  baseZxid: 0n,
+  firstEpoch: 1,
+  originTimeMs: 0n,
+  epochs: listEpochs([1, 1, 4], [2, 2, 0]),
+};
+const withEpochs = (...entries: [number, number, number][]) => ({ ...own, epochs: listEpochs(...entries) });
 /** A history that began empty. */
-const other: HistoryId = { ...own, id: 2n, epochId: 2n };
+const other: HistoryId = { ...own, id: 2n, epochs: [] };
 /** A history that has inherited the member's data. */
 const heir: HistoryId = { ...other, baseZxid: makeZxid(2, 5), firstEpoch: 3, originTimeMs: 100n };
 /** A history that has inherited all but the member's last two transactions. */
@@ -68,7 +78,8 @@ function createMember(changes: Changes = {}) {
 describe("HistoryGuard", () => {
   const noIdentity = { history: null };
   const noClientData = { hasClientData: false, hasHadClientData: false };
-  const reused = { ...own, epochId: 9n };
+  const reused = withEpochs([1, 1, 4], [9, 2, 0]);
+  const continued = withEpochs([1, 1, 4], [2, 2, 5], [3, 3, 0]);
 
   describe("when it meets a leader", () => {
     const cases: [string, Changes, HistoryId | null, string, number?][] = [
@@ -103,27 +114,63 @@ describe("HistoryGuard", () => {
       ["needs no snapshot if it is empty", { ...noClientData, lastZxid: 0n }, other, "sync"],
       ["synchronizes as usual with a leader without an identity", {}, null, "sync", 2],
       ["synchronizes as usual in its own epoch", {}, own, "sync", 2],
-      ["synchronizes as usual in a later epoch", {}, reused, "sync"],
+      ["synchronizes as usual in a later epoch", {}, continued, "sync"],
       ["requests a snapshot in a reused epoch", {}, reused, "snapshot", 2],
       ["takes no epoch for reused without an identity", noIdentity, { ...heir, firstEpoch: 2 }, "sync", 2],
       [
-        "takes no epoch for reused after an interrupted synchronization",
-        { currentEpoch: 1 },
+        "takes no epoch for reused that it has no transaction of",
+        { lastZxid: makeZxid(1, 4) },
         reused,
         "sync",
         2,
       ],
       [
-        "takes no epoch for reused that it has no transaction of",
-        { lastZxid: makeZxid(1, 5) },
+        "requests a snapshot at the start of a reused epoch",
+        { lastZxid: makeZxid(2, 0) },
         reused,
-        "sync",
+        "snapshot",
         2,
       ],
-      ["takes the start of an epoch for no transaction", { lastZxid: makeZxid(2, 0) }, reused, "sync", 2],
     ];
     for (const [title, changes, history, admission, epoch = 3] of cases)
       it(title, () => expect(createMember(changes).guard.admitLeader(history, epoch)).to.equal(admission));
+
+    const committed = { committedZxid: makeZxid(2, 5) };
+    const atEpochStart = { lastZxid: makeZxid(2, 0), committedZxid: makeZxid(2, 0) };
+    const forks: [string, Changes, HistoryId, boolean][] = [
+      ["has its last commit", committed, continued, false],
+      ["still leads the epoch of its last commit", committed, own, false],
+      ["has ended an epoch before its last commit", committed, withEpochs([2, 2, 4], [3, 3, 0]), true],
+      ["has ended an epoch before its uncommitted writes", {}, withEpochs([2, 2, 4], [3, 3, 0]), false],
+      ["lacks the epoch of its last commit", committed, withEpochs([1, 1, 4], [3, 3, 9], [4, 4, 0]), true],
+      ["lists only later epochs", committed, withEpochs([70, 70, 9], [71, 71, 0]), true],
+      [
+        "has inherited its last commit",
+        committed,
+        { ...withEpochs([4, 4, 0]), baseZxid: makeZxid(2, 5) },
+        false,
+      ],
+      ["has reused its epoch, and has had another", {}, withEpochs([9, 2, 9], [3, 3, 0]), true],
+      [
+        "has reused the epoch of its last commit",
+        { committedZxid: makeZxid(1, 4) },
+        withEpochs([9, 1, 9], [3, 3, 0]),
+        true,
+      ],
+      ["does not know the ID of its epoch", committed, withEpochs([0, 2, 5], [3, 3, 0]), false],
+      [
+        "has an epoch whose ID the member does not know",
+        { ...committed, history: withEpochs() },
+        continued,
+        false,
+      ],
+      ["lacks only its empty epoch", atEpochStart, withEpochs([1, 1, 4], [3, 3, 0]), false],
+      ["lacks a commit before its empty epoch", atEpochStart, withEpochs([1, 1, 3], [3, 3, 0]), true],
+    ];
+    for (const [title, changes, history, isFork] of forks)
+      it(`${isFork ? "requests a snapshot" : "synchronizes as usual"} if the leader ${title}`, () => {
+        expect(createMember(changes).guard.admitLeader(history, 9)).to.equal(isFork ? "snapshot" : "sync");
+      });
 
     it("scans the tree again only if the origin or the tree has changed", () => {
       const { guard, data, calls, state } = createMember();
@@ -263,11 +310,46 @@ describe("HistoryGuard", () => {
       expect(guard.prepareRecord("current", 3)).to.include({ history: heir, epoch: 3, isCommitted: false });
     });
 
-    it("adopts the ID of a reused epoch only with the current epoch", () => {
+    it("adopts the epochs of a fork only with the current epoch", () => {
+      const { guard } = createMember();
+      guard.admitLeader(reused, 3);
+      expect(guard.prepareRecord("accepted", 3)).to.include({ history: own, epoch: 3 });
+      expect(guard.prepareRecord("current", 3)).to.include({ history: reused, isCommitted: true });
+    });
+
+    it("stores its own epochs when it leads after it has met a fork", () => {
       const { guard } = createMember();
       guard.admitLeader(reused, 2);
-      expect(guard.prepareRecord("accepted", 2)).to.equal(null);
-      expect(guard.prepareRecord("current", 2)).to.include({ history: reused, isCommitted: true });
+      const history = guard.chooseHistory(makeZxid(2, 5), 3, () => 0.5);
+      expect(guard.prepareRecord("accepted", 3)).to.include({ history });
+    });
+
+    const elections: [string, HistoryId, bigint, [number, number, number][]][] = [
+      [
+        "ends its last epoch",
+        own,
+        makeZxid(2, 5),
+        [
+          [1, 1, 4],
+          [2, 2, 5],
+        ],
+      ],
+      ["omits an empty epoch", own, makeZxid(2, 0), [[1, 1, 4]]],
+      ["omits the data that it has not received", continued, makeZxid(1, 2), [[1, 1, 2]]],
+      ["lists an epoch whose ID it does not know", withEpochs([3, 3, 0]), makeZxid(2, 5), [[0, 2, 5]]],
+    ];
+    for (const [title, history, lastZxid, entries] of elections)
+      it(`${title} when it leads`, () => {
+        const { epochs } = createMember({ history }).guard.chooseHistory(lastZxid, 4, () => 0);
+        expect(epochs).to.deep.equal(listEpochs(...entries, [0, 4, 0]));
+      });
+
+    it("lists at most 64 epochs", () => {
+      const history = withEpochs(
+        ...Array.from({ length: 64 }, (_, i): [number, number, number] => [1, i, 1]),
+      );
+      const { epochs } = createMember({ history }).guard.chooseHistory(makeZxid(63, 1), 64, () => 0);
+      expect(epochs).to.deep.equal([...history.epochs.slice(1), ...listEpochs([0, 64, 0])]);
     });
 
     it("notes each change between serving alone and with other voters", () => {

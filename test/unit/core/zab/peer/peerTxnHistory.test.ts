@@ -143,9 +143,9 @@ describe("PeerHistory", () => {
 
   it("does not take an epoch that ZooKeeper has synchronized for a reused one", () => {
     const { history, data } = createHistory();
-    const identity = { id: 7n, baseZxid: 0n, firstEpoch: 1, originTimeMs: 0n, epochId: 1n };
+    const identity = { id: 7n, baseZxid: 0n, firstEpoch: 1, originTimeMs: 0n, epochs: [] };
     data.historyRecord = { history: identity, epoch: 1, isCommitted: true, sharedConfigVersion: 0n };
-    const leaderIdentity = { ...identity, epochId: 2n };
+    const leaderIdentity = { ...identity, epochs: [{ id: 2n, endZxid: 0x2_0000_0000n }] };
     history.admitLeader(leaderIdentity, 2);
     history.guard.prepareRecord("accepted", 2);
     data.epochs.current = 2;
@@ -153,6 +153,7 @@ describe("PeerHistory", () => {
     expect(history.admitLeader(leaderIdentity, 2)).to.equal("sync");
     // A second write of the record would slow down every election.
     expect(history.guard.prepareRecord("current", 2)).to.equal(null);
-    expect(history.admitLeader({ ...identity, epochId: 3n }, 2)).to.equal("snapshot");
+    const epochs = [{ id: 3n, endZxid: 0x2_0000_0000n }];
+    expect(history.admitLeader({ ...identity, epochs }, 2)).to.equal("snapshot");
   });
 });

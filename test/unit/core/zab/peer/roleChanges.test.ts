@@ -55,7 +55,6 @@ class TestPeer {
         whenIdle: defer,
         writeHistoryRecord: () => this.stateWrites.push("history"),
         rewriteEpochs: () => this.stateWrites.push("epochs"),
-        noteCommittedZxid: noop,
         writeCommittedZxid: noop,
         writeEpoch: (_kind: string, _epoch: number, done: () => void) => defer(done),
         reload: (done: (zxid: bigint) => void) => (this.events.push("reload"), defer(() => done(0n))),
@@ -625,7 +624,7 @@ describe("a restore", () => {
 });
 
 describe("a peer with an identity", () => {
-  const history = { id: 1n, baseZxid: 0n, firstEpoch: 1, originTimeMs: 0n, epochId: 1n };
+  const history = { id: 1n, baseZxid: 0n, firstEpoch: 1, originTimeMs: 0n, epochs: [] };
   const historyRecord = { history, epoch: 1, isCommitted: true, sharedConfigVersion: null };
   const otherHistory = { history: { ...history, id: 2n } };
 
