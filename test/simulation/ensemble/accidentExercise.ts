@@ -61,6 +61,10 @@ export class AccidentExercise {
     await this.#ensemble.advance(6 * tickTimeMs);
     if (this.accident === "deleted logs") check(this.#ensemble.leader === null, "members lead without logs");
     else if (this.#random.chance(0.5)) await this.#write(this.#ensemble, this.#random.nextInt(12));
+    if (this.accident === "old copies" && this.#random.chance(0.5)) {
+      await this.#replaceLeader();
+      await this.#write(this.#ensemble, this.#random.nextInt(3));
+    }
     this.#start(sparedSid);
     for (let i = this.#random.nextInt(3); i > 0; i--) {
       await this.#ensemble.advance(this.#random.nextInt(this.#random.chance(0.5) ? 60 : 1000));

@@ -248,6 +248,9 @@ export class PeerDisk {
 
   saveSnapshot(zxid: bigint, done: () => void): void {
     this.#enqueue(async () => {
+      // Later transactions can belong to another history, so a restart must not apply them to the snapshot.
+      // If the old files cannot be truncated, they have a later snapshot, which a restart prefers.
+      if (this.#storage.lastSyncedZxid > zxid) await this.#storage.truncateAfter(zxid);
       const { tree, timeouts } = this.#data;
       const snapshot = this.#storage.takeSnapshot(tree.createSnapshot(zxid, timeouts));
       await (this.#listener.timeSnapshot?.(snapshot) ?? snapshot);

@@ -30,6 +30,7 @@ async function setUp(
   ];
   const storage = {
     ...Object.fromEntries(methods.map((name) => [name, record(name)])),
+    lastSyncedZxid: results["lastSyncedZxid"],
     needsLogs: results["needsLogs"] === true,
     logDirectory: { isComplete: results["isComplete"] === true, markComplete: record("markComplete") },
     openCatchUpReader: () => ({ canServeDiff: record("canServeDiff"), read: record("read"), close: noop }),
@@ -129,6 +130,28 @@ describe("PeerDisk", () => {
       disk.truncate(5n, (result) => calls.push(String(result)));
       await disk.drained;
       expect(calls.at(-1)).to.equal(String(isTruncated));
+    }
+  });
+
+  it("truncates the log before it stores the leader's snapshot only if the log ends later", async () => {
+    for (const [lastSyncedZxid, firstCalls] of [
+      [5n, []],
+      [6n, ["truncateAfter"]],
+    ] as const) {
+      const { disk, calls } = await setUp({ takeSnapshot: true, lastSyncedZxid });
+      disk.saveSnapshot(5n, noop);
+      await disk.drained;
+      expect(calls).to.deep.equal([...firstCalls, "takeSnapshot", "truncateAfter"]);
+    }
+  });
+
+  it("keeps the latest committed zxid through a power failure", async () => {
+    const { disk, fileSystem } = await setUp();
+    for (const zxids of [[0xen], [0xfn], [0x10n, 0x11n], [0x5n]]) {
+      for (const zxid of zxids) disk.writeCommittedZxid(zxid);
+      await disk.drained;
+      const text = Buffer.from(fileSystem.getSyncedFiles("/data").get("committedZxid") ?? []).toString();
+      expect(text).to.equal(`0x${zxids.at(-1)?.toString(16)}\n`);
     }
   });
 
