@@ -166,6 +166,7 @@ describe("an embedded server with a failing disk", () => {
     });
     const client = await openSession(server);
     await rm(join(dataDir, "version-2"), { recursive: true });
+    await writeFile(join(dataDir, "version-2"), "");
     await createUntilClosed(client, 1);
     expect(await server.closed).to.deep.equal({ exitCode: 10 });
     expect(fatalMessages.join()).to.include(dataDir);

@@ -133,6 +133,22 @@ describe("a running standalone server whose files are deleted", function () {
     expect(await readCopy(dataDir)).to.include.members(names);
   });
 
+  for (const [title, snapCount] of [
+    ["its first log", 100_000],
+    ["a snapshot", 2],
+  ] as const)
+    it(`keeps its data if it must begin ${title} just after its directory is deleted`, async () => {
+      const names = await writeUntil(server.connectString, () => true);
+      await server.stop();
+      server = await startServer({ dataDir, config: { preAllocSize: 64, snapCount } });
+      if (snapCount === 2) names.push(...(await writeUntil(server.connectString, () => true)));
+      renameSync(join(dataDir, "version-2"), join(dataDir, "deleted"));
+      for (let i = 0; i < 2; i++) names.push(...(await writeUntil(server.connectString, () => true)));
+      await server.stop();
+      expect(await server.closed).to.deep.equal({ exitCode: 0 });
+      expect(await readCopy(dataDir)).to.include.members(names);
+    });
+
   it("exits with an error if it is stopped before it can replace the files", async () => {
     await writeUntil(server.connectString, () => true);
     const dir = join(dataDir, "version-2");

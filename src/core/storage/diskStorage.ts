@@ -90,6 +90,8 @@ export interface StorageListener extends RecoveryListener {
   onSnapshotDue(): void;
   /** While this returns false, as it does during a sync with the leader, a snapshot that is due waits. */
   canTakeSnapshot?(): boolean;
+  /** Resolves to true if a directory is missing, and `replaceDeletedFiles` is called once it exists again. */
+  isAwaitingDirectory?(): Promise<boolean>;
 }
 
 /** A snapshot that has been written to disk but not yet installed as the server's state. */
@@ -231,11 +233,15 @@ export class DiskStorage implements ServerStorage {
       {
         onSynced: (lastZxid, transactionCount, bytes) => listener.onSynced(lastZxid, transactionCount, bytes),
         onFatal: (error) => listener.onFatal(error),
-        beforeCreate: () => {
+        beforeCreate: async () => {
+          if (listener.isAwaitingDirectory !== undefined && (await listener.isAwaitingDirectory()))
+            this.#holdLog();
           const hold = this.#logHold;
-          if (hold === null) return this.logDirectory.checkNotReplaced();
-          hold.isReached = true;
-          return hold.released.then(() => this.logDirectory.checkNotReplaced());
+          if (hold !== null) {
+            hold.isReached = true;
+            await hold.released;
+          }
+          await this.logDirectory.checkNotReplaced();
         },
         onCreated: (name) => {
           this.#neededLogs = [...this.#getNeededLogs(), { name, zxid: parseLogName(name) ?? 0n }];
@@ -257,6 +263,10 @@ export class DiskStorage implements ServerStorage {
       await stagedFile.remove();
     };
     await Promise.allSettled(Array.from(new Set([snapshots, logs]), probeDir));
+  }
+
+  get lastSyncedZxid(): bigint {
+    return this.#logWriter.lastZxid;
   }
 
   /** Cancels long snapshots from now on, except for a repair and the final snapshot. */
@@ -356,11 +366,9 @@ export class DiskStorage implements ServerStorage {
       const check = (): Promise<boolean> => this.#isAnyFileMissing().catch(() => false);
       const isMissing = getState() !== null && (await check()) && (await check());
       if (!isMissing || getState() === null || this.#logWriter !== logWriter) return true;
-      this.#listener.warn(deletedFilesMessage);
-      this.#logHold = new LogHold();
       logWriter.rollAfterPending();
     }
-    const hold = this.#logHold;
+    const hold = this.#holdLog();
     while (this.#pendingSnapshot !== null) await this.#waitForSnapshots();
     const state = getState();
     if (state === null) this.#releaseLog();
@@ -383,6 +391,11 @@ export class DiskStorage implements ServerStorage {
     const { fileSystem } = this.#deps;
     await fileSystem.rename(end.path, end.path.replace(/[^/]+$/, `${unusedFilePrefix}$&`));
     await fileSystem.syncDirectory(this.#options.dirs.logs);
+  }
+
+  #holdLog(): LogHold {
+    if (this.#logHold === null) this.#listener.warn(deletedFilesMessage);
+    return (this.#logHold ??= new LogHold());
   }
 
   #releaseLog(): void {

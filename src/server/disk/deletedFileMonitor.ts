@@ -82,20 +82,26 @@ export class DeletedFileMonitor {
     return volume !== undefined;
   }
 
-  async #recreateDirs(): Promise<void> {
-    for (const dir of this.#dirs.map((parent) => join(parent, "version-2"))) {
-      const isMissing = await access(dir).then(
-        () => false,
-        (error: unknown) => getErrorCode(error) === "ENOENT",
-      );
-      if (isMissing) await nodeFileSystem.makeDirectory(dir);
-    }
+  /** Whether a later check creates a deleted directory again, and writes the data to it. */
+  get canRecreateDirs(): boolean {
+    const isRunning = this.#timer !== undefined && !this.#isStopped;
+    return this.#isStandalone && isRunning && !this.#hasUnmountedVolume();
+  }
+
+  async findMissingDirs(): Promise<string[]> {
+    const missingDirs: string[] = [];
+    for (const dir of this.#dirs.map((parent) => join(parent, "version-2")))
+      await access(dir).catch((error: unknown) => {
+        if (getErrorCode(error) === "ENOENT") missingDirs.push(dir);
+      });
+    return missingDirs;
   }
 
   async #check(): Promise<boolean> {
     try {
       if (this.#hasUnmountedVolume()) return true;
-      if (this.#isStandalone) await this.#recreateDirs();
+      if (this.#isStandalone)
+        for (const dir of await this.findMissingDirs()) await nodeFileSystem.makeDirectory(dir);
       const isDone = await this.#replace();
       this.#hasLoggedFailure &&= !isDone;
       return isDone;

@@ -314,6 +314,11 @@ export class ServerDisk implements StorageListener {
     return this.#stateMachines.core !== null && !this.#lifecycle.hasFailed;
   }
 
+  async isAwaitingDirectory(): Promise<boolean> {
+    const monitor = this.deletedFileMonitor;
+    return monitor !== null && (await monitor.findMissingDirs()).length > 0 && monitor.canRecreateDirs;
+  }
+
   onSnapshotDue(): void {
     if (this.canTakeSnapshot()) void this.#snapshotScheduler.requestSnapshot();
   }
@@ -326,7 +331,12 @@ export class ServerDisk implements StorageListener {
       getFreeBytes: () =>
         this.#diskBackend === null ? Promise.resolve(Infinity) : this.#diskBackend.getFreeBytes(dataDir),
       purge: async () => this.#autopurge?.purgeNow(),
-      onError: (error) => this.#fail(error, ExitCode.TXNLOG_ERROR_TAKING_SNAPSHOT),
+      onError: (error) => {
+        // This process may now have the only copy of the data.
+        if (isCausedBy(error, "ENOENT") && this.deletedFileMonitor?.canRecreateDirs === true)
+          this.warn(getErrorMessage(error));
+        else this.#fail(error, ExitCode.TXNLOG_ERROR_TAKING_SNAPSHOT);
+      },
       describeVolumeUsage: () => this.#diskBackend?.describeFullVolume(this.#config) ?? "",
     };
   }
