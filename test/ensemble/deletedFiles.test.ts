@@ -1,8 +1,10 @@
 import {
   cpSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   statSync,
@@ -190,6 +192,26 @@ describe("a running standalone server whose files are deleted", function () {
 
 describe("a running ensemble whose logs are all deleted", function () {
   this.timeout(60_000);
+
+  it("needs no log once an idle member's log directory exists again", async () => {
+    const ensemble = await TestEnsemble.create(3, [], { preAllocSize: 64 });
+    const [member, ...others] = ensemble.members;
+    const logDir = join(member.dir, "logs/version-2");
+    const options = { timeoutMs: 30_000, intervalMs: 20 };
+    try {
+      await Promise.all([member.start({ dataLogDir: join(member.dir, "logs") }), ensemble.start(others)]);
+      await writeUntil(member.connectString, () => true);
+      const readRecord = (): string => readFileSync(join(member.dir, "version-2/newestLog"), "utf8");
+      await waitFor("the record", () => readRecord().startsWith("log."), options);
+      rmSync(logDir, { recursive: true });
+      await waitFor("the snapshot", () => hasFile(member.dir, /^snapshot\.\w{8}[1-9a-f]$/), options);
+      mkdirSync(logDir);
+      await waitFor("the records", () => readRecord().startsWith("none"), options);
+      expect(readdirSync(logDir)).to.include("directoryId");
+    } finally {
+      await ensemble.close();
+    }
+  });
 
   it("replaces them on every member while clients write", async () => {
     const ensemble = await TestEnsemble.create(3, [], { preAllocSize: 64 });

@@ -208,6 +208,8 @@ export class DiskStorage implements ServerStorage {
   #isDataIntact = true;
   /** Set while deleted files are being replaced. */
   #logHold: LogHold | null = null;
+  /** Whether the records still name the deleted logs, because their directory was missing. */
+  #areLogRecordsStale = false;
 
   constructor(options: StorageOptions, deps: StorageDeps, listener: StorageListener) {
     this.#options = options;
@@ -365,7 +367,12 @@ export class DiskStorage implements ServerStorage {
       // A failed listing proves nothing. A restore or a synchronization can remove files during one check.
       const check = (): Promise<boolean> => this.#isAnyFileMissing().catch(() => false);
       const isMissing = getState() !== null && (await check()) && (await check());
-      if (!isMissing || getState() === null || this.#logWriter !== logWriter) return true;
+      if (getState() === null || this.#logWriter !== logWriter) return true;
+      if (!isMissing) {
+        if (this.#areLogRecordsStale && !this.needsLogs && logWriter.pendingCount === 0)
+          await this.#forgetLogs();
+        return true;
+      }
       logWriter.rollAfterPending();
     }
     const hold = this.#holdLog();
@@ -378,11 +385,20 @@ export class DiskStorage implements ServerStorage {
     await this.#writeSnapshot(state.createSnapshotSource(), "required");
     if (this.#logHold !== hold) return true;
     await this.#setAsideIfReplaced(logWriter.syncedEnd);
-    this.#neededLogs = [];
-    // If this fails, the log writer examines the directory before it creates a log there.
-    await this.logDirectory.markComplete(true).catch(() => undefined);
-    this.#releaseLog();
+    await this.#forgetLogs();
     return true;
+  }
+
+  /** Records that a restart needs no log. No log is created meanwhile. */
+  async #forgetLogs(): Promise<void> {
+    this.#logHold ??= new LogHold();
+    this.#neededLogs = [];
+    // After a failure, the next check tries again, and the log writer examines the directory before it uses it.
+    this.#areLogRecordsStale = await this.logDirectory.markComplete(true).then(
+      () => false,
+      () => true,
+    );
+    this.#releaseLog();
   }
 
   /** Renames a log that another process has changed, because startup would take it for a corrupt one. */

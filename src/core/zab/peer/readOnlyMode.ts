@@ -187,14 +187,13 @@ export class CommitTracker {
     if (nowMs < this.#nextCheckMs) return;
     this.#nextCheckMs = nowMs + (this.#isEnabled ? readOnlyIntervalMs : defaultIntervalMs);
     this.#update();
-    // The start of an epoch is no transaction, and would replace the last one.
-    if (this.#isEnabled || getCounter(this.committedZxid) > 0) this.#store();
+    this.#store();
   }
 
   /** Persists the committed zxid when this server stops leading, following or observing, or shuts down. */
-  onRoleEnd(isShutdown = false): void {
+  onRoleEnd(): void {
     this.#update();
-    if (this.#isEnabled || isShutdown) this.#store();
+    this.#store();
     this.#server = null;
     this.#nextCheckMs = Number.POSITIVE_INFINITY;
   }
@@ -209,6 +208,8 @@ export class CommitTracker {
   #store(): void {
     const zxid = this.#committedZxid;
     if (zxid === null || zxid <= 0n || zxid === this.#persistedZxid) return;
+    // The start of an epoch is no transaction, and would replace the last one.
+    if (!this.#isEnabled && getCounter(zxid) === 0) return;
     this.#persistedZxid = zxid;
     this.#disk.writeCommittedZxid(zxid);
   }

@@ -71,8 +71,8 @@ describe("CommitTracker", () => {
     expect(storedZxids).to.deep.equal([6n, 7n, 2n << 32n]);
   });
 
-  it("stores nothing if read-only mode is disabled", () => {
-    expect(new TestPeer(false).loseQuorum().storedZxids).to.deep.equal([]);
+  it("stores the zxid when a role ends, even if read-only mode is disabled", () => {
+    expect(new TestPeer(false).loseQuorum().storedZxids).to.deep.equal([5n]);
   });
 
   it("treats an empty tree as committed, and does not store its zxid", () => {
@@ -97,7 +97,7 @@ describe("CommitTracker", () => {
     peer.commitTracker.tick(3000);
     expect(peer.storedZxids).to.deep.equal([5n, 6n]);
     peer.commit(7n);
-    peer.commitTracker.onRoleEnd(true);
+    peer.commitTracker.onRoleEnd();
     expect(peer.storedZxids).to.deep.equal([5n, 6n, 7n]);
   });
 
