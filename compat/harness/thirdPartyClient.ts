@@ -55,6 +55,15 @@ export class ThirdPartyClient {
     }
   }
 
+  /** Replaces the session with a new one, and returns its ID and password. */
+  async renew(): Promise<{ sessionId: bigint; password: Buffer }> {
+    await this.#session?.client.remove(watchedPath);
+    await this.close();
+    const { client, sessionId } = (this.#session = await this.#connect());
+    this.#watchEventCount = 0;
+    return { sessionId, password: client.client.getSessionPassword() };
+  }
+
   /** Closes the session, so that the client does not keep reconnecting to servers that have stopped. */
   async close(): Promise<void> {
     await this.#session?.client.close();

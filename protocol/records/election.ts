@@ -127,6 +127,8 @@ export interface Notification {
   version: number;
   /** The sender's committed config, or "" if `version` is less than 2. */
   config: string;
+  /** Zabra only: the version of the sender's `SessionSecret`, if it allows secret session passwords. */
+  secretVersion?: number;
   /** Zabra only: the identity of the sender's history, if it has one. */
   history?: HistoryId;
 }
@@ -161,8 +163,16 @@ function readNotification(reader: JuteReader): Notification {
     throw new JuteError("LENGTH", reader.position - 4, `length ${length} is negative`, "config");
   }
   const config = reader.readText(length);
+  const secretVersion = reader.remaining < 4 ? -1 : reader.readInt();
   const history = readHistoryId(reader);
-  return { ...vote, peerEpoch, version, config, ...(history === null ? {} : { history }) };
+  return {
+    ...vote,
+    peerEpoch,
+    version,
+    config,
+    ...(secretVersion < 0 ? {} : { secretVersion }),
+    ...(history === null ? {} : { history }),
+  };
 }
 
 function writeNotification(writer: JuteWriter, notification: Notification): void {
@@ -176,5 +186,7 @@ function writeNotification(writer: JuteWriter, notification: Notification): void
   const mark = writer.beginFrame();
   writer.writeText(notification.config);
   writer.endFrame(mark);
-  if (notification.history !== undefined) HistoryId.write(writer, notification.history);
+  const { secretVersion, history } = notification;
+  if (secretVersion !== undefined || history !== undefined) writer.writeInt(secretVersion ?? -1);
+  if (history !== undefined) HistoryId.write(writer, history);
 }

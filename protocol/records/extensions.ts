@@ -2,6 +2,7 @@
 // bytes, so they can be extended but never changed. spec/extensions.md describes how each extension is
 // negotiated, and what ZooKeeper does with it.
 import { JuteReader } from "../jute/reader.ts";
+import { buffer, int, record, type Infer } from "../jute/schema.ts";
 import { JuteWriter } from "../jute/writer.ts";
 import { HistoryId, notificationVersion, readHistoryId } from "./election.ts";
 
@@ -37,17 +38,39 @@ export const extensionPacketTypes = {
 
 // ---- LEADERINFO ---------------------------------------------------------------------------------
 
+/** What a server needs to derive and verify session passwords. See spec/extensions.md#session-secret. */
+export const SessionSecret = record("SessionSecret", {
+  /** Increases with each switch. It is odd while new sessions get secret passwords. */
+  version: int,
+  /** Null for an unlisted observer. */
+  key: buffer,
+});
+export type SessionSecret = Readonly<Infer<typeof SessionSecret>>;
+
+function readSessionSecret(reader: JuteReader): SessionSecret | null {
+  return reader.remaining < SessionSecret.bytesMin ? null : SessionSecret.read(reader);
+}
+
+/** What a Zabra leader or observer master adds to LEADERINFO. There is no secret without an identity. */
+export interface LeaderInfoData {
+  readonly history: HistoryId | null;
+  readonly secret: SessionSecret | null;
+}
+
 /** Encodes LEADERINFO data. ZooKeeper reads only `protocolVersion`. */
-export function encodeLeaderInfo(protocolVersion: number, history: HistoryId | null): Uint8Array {
+export function encodeLeaderInfo(protocolVersion: number, { history, secret }: LeaderInfoData): Uint8Array {
   const writer = new JuteWriter(4 + HistoryId.bytesMin);
   writer.writeInt(protocolVersion);
   if (history !== null) HistoryId.write(writer, history);
+  if (history !== null && secret !== null) SessionSecret.write(writer, secret);
   return writer.view();
 }
 
-/** Returns the identity in LEADERINFO data, or null if the leader has sent none. */
-export function decodeLeaderHistory(data: Uint8Array | null): HistoryId | null {
-  return data === null || data.length < 4 ? null : readHistoryId(new JuteReader(data, 4));
+export function decodeLeaderInfo(data: Uint8Array | null): LeaderInfoData {
+  if (data === null || data.length < 4) return { history: null, secret: null };
+  const reader = new JuteReader(data, 4);
+  const history = readHistoryId(reader);
+  return { history, secret: history === null ? null : readSessionSecret(reader) };
 }
 
 // ---- PING ---------------------------------------------------------------------------------------
@@ -62,12 +85,15 @@ export const leaseSupport = Uint8Array.of(1);
 export interface PingData {
   /** The silence after which the leader may be replaced (zabra.leaderTimeoutMs), or 0 for syncLimit. */
   readonly leaderTimeoutMs: number;
+  /** Only the periodic PINGs carry it. */
+  readonly secret?: SessionSecret | null;
 }
 
-export function encodePingData({ leaderTimeoutMs }: PingData): Uint8Array {
+export function encodePingData({ leaderTimeoutMs, secret = null }: PingData): Uint8Array {
   const writer = new JuteWriter(leaseSupport.length + 4);
   writer.writeBytes(leaseSupport);
   writer.writeInt(leaderTimeoutMs);
+  if (secret !== null) SessionSecret.write(writer, secret);
   return writer.view();
 }
 
@@ -78,7 +104,9 @@ export function decodePingData(data: Uint8Array | null): PingData | null {
   if (data === null) return null;
   pingReader.resetWithin(data);
   if (!pingReader.skip(leaseSupport)) return null;
-  return { leaderTimeoutMs: pingReader.readInt() };
+  const leaderTimeoutMs = pingReader.readInt();
+  const secret = readSessionSecret(pingReader);
+  return secret === null ? { leaderTimeoutMs } : { leaderTimeoutMs, secret };
 }
 
 // ---- REVALIDATE ---------------------------------------------------------------------------------

@@ -5,6 +5,7 @@ import { SaslNegotiation, type SaslOptions } from "../core/auth/sasl/negotiation
 import type { AuthSettings, RegisteredProvider } from "../core/auth/settings.ts";
 import { computeOutstandingLimitShare } from "../core/requests/limits/outstandingAndLargeRequests.ts";
 import type { ServerOptions } from "../core/requests/serverOptions.ts";
+import { SessionPasswords } from "../core/requests/sessions/sessionPasswords.ts";
 import { nodeHashFunctions } from "../node/hashFunctions.ts";
 import { findCharset, getLegacyCharsets } from "../node/jvmCharsets.ts";
 import { loadSaslPasswords } from "./config/saslAndJaasConfig.ts";
@@ -19,6 +20,7 @@ type RuntimeOptionName =
   | "access"
   | "authEnforcement"
   | "sasl"
+  | "sessionPasswords"
   | "auditLog"
   | "traceMask"
   | "getStalledMs"
@@ -59,7 +61,7 @@ export function buildCoreOptions(config: ServerConfig): Required<Omit<ServerOpti
 }
 
 /**
- * Builds the access control, authentication enforcement and SASL options. Throws ZabraError if the
+ * Builds the access control, authentication enforcement, SASL and session password options. Throws ZabraError if the
  * configuration is invalid.
  * @param beginKerberos Starts Kerberos authentication for a client. Null if clients do not use Kerberos.
  */
@@ -67,7 +69,7 @@ export function buildAuthOptions(
   config: ServerConfig,
   beginKerberos: SaslOptions["beginKerberos"] = null,
   unlistedObserver?: UnlistedObserver,
-): Pick<ServerOptions, "access" | "authEnforcement" | "sasl"> {
+): Pick<ServerOptions, "access" | "authEnforcement" | "sasl" | "sessionPasswords"> {
   const passwords = loadSaslPasswords(config.sasl);
   const settings = buildAuthSettings(config, passwords !== null);
   const { access, authEnforcement } = unlistedObserver?.createAuth(settings) ?? createAuth(settings);
@@ -80,7 +82,12 @@ export function buildAuthOptions(
     hashFunctions: nodeHashFunctions,
     nextNonce: () => randomBytes(30).toString("base64"),
   });
-  return { access, authEnforcement, sasl };
+  const sessionPasswords = new SessionPasswords(
+    config.sessions.secretSessionPasswords,
+    nodeHashFunctions,
+    randomBytes(32),
+  );
+  return { access, authEnforcement, sasl, sessionPasswords };
 }
 
 function createAuth(settings: AuthSettings): Pick<ServerOptions, "access" | "authEnforcement"> {

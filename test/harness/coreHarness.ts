@@ -12,6 +12,7 @@ import type { ClientConnection, ConnectionOrigin } from "../../src/core/requests
 import type { Effects } from "../../src/core/requests/effects.ts";
 import type { ServerOptions } from "../../src/core/requests/serverOptions.ts";
 import type { Role } from "../../src/core/requests/serverRole.ts";
+import { SessionPasswords } from "../../src/core/requests/sessions/sessionPasswords.ts";
 import type { PrepOptions } from "../../src/core/requests/writes/prepContext.ts";
 import { ZooKeeperServer } from "../../src/core/requests/zooKeeperServer.ts";
 import type { TxnLog } from "../../src/core/storage/types.ts";
@@ -93,6 +94,8 @@ export function createServerOptions(options: HarnessOptions): ServerOptions {
     maxClientCnxns: 60,
     slowRequestMs: Infinity,
     maxOutboundBytes: 1 << 20,
+    // Without a secret, sessions have ZooKeeper's passwords.
+    sessionPasswords: new SessionPasswords(true, nodeHashFunctions, new Uint8Array(32)),
     ...overrides,
     ...createAuthOptions(auth, kerberos),
     prep: { ...defaultPrepOptions, ...prep },

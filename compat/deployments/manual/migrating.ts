@@ -13,6 +13,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFile
 import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "../../../src/client/node/nodeClient.ts";
+import { generateSessionPassword } from "../../../src/core/jvm/sessionPassword.ts";
 import { check, finishAndExit, totals } from "../../../test/harness/results.ts";
 import { compareNodes, sharedHistoryOptions } from "../../harness/compareTrees.ts";
 import { dumpTree } from "../../harness/dumpTree.ts";
@@ -187,6 +188,12 @@ try {
     await Promise.all(members.map(compareSettings));
   });
   await replaceServers("Migrate a standalone server", "zabra");
+  await replaceServers("Finish the migration", "zabra");
+  await runStep("a new session has a secret password", async () => {
+    const { sessionId, password } = await sessionClient.renew();
+    expect(password).not.to.deep.equal(Buffer.from(generateSessionPassword(sessionId)));
+  });
+  await replaceServers("Return to ZooKeeper's passwords", "zabra");
   await replaceServers("Roll back", "java");
   await runStep("the hash command prints the hash of a digest ACL", async () => {
     const expectedHash = createHash("sha1").update("user:password").digest("base64");

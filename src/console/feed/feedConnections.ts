@@ -1,8 +1,6 @@
 import type { WebSocket } from "ws";
 import { Perms } from "../../../protocol/flags.ts";
 import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
-import { generateSessionPassword } from "../../core/jvm/sessionPassword.ts";
-import { isPasswordValid } from "../../core/requests/clients/connectCodec.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import {
   clearInterval,
@@ -234,10 +232,8 @@ export class FeedConnection {
   /** Returns the session ID if the password matches and the session is open, otherwise null. */
   #verifySession({ session, password }: SessionHandshake): bigint | null {
     const sessionId = parseHex(session);
-    if (
-      sessionId === null ||
-      !isPasswordValid(Buffer.from(password, "hex"), generateSessionPassword(sessionId))
-    )
+    const passwords = this.#deps.context.stateMachines.core?.options.sessionPasswords;
+    if (sessionId === null || passwords?.verify(sessionId, Buffer.from(password, "hex")) !== "valid")
       return null;
     return this.#isSessionOpen(sessionId) ? sessionId : null;
   }

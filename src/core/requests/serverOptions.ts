@@ -2,6 +2,7 @@ import type { AccessControl } from "../auth/accessControl.ts";
 import type { AuthEnforcement } from "../auth/authEnforcement.ts";
 import type { SaslNegotiation } from "../auth/sasl/negotiation.ts";
 import type { ConnectionThrottleOptions, ConnectionWeights } from "./limits/connectionLimits.ts";
+import type { SessionPasswords } from "./sessions/sessionPasswords.ts";
 import type { ServerHooks } from "./telemetry/hooks.ts";
 import type { PrepOptions } from "./writes/prepContext.ts";
 
@@ -101,6 +102,7 @@ export interface ServerOptions extends SessionOptions, LimitOptions, ThrottleOpt
   readonly access: AccessControl;
   readonly authEnforcement: AuthEnforcement;
   readonly sasl: SaslNegotiation;
+  readonly sessionPasswords: SessionPasswords;
   /**
    * Returns a mask of `TraceBit` values that selects the requests to log, or 0 if trace logging is disabled.
    * If omitted, no requests are logged.

@@ -41,6 +41,8 @@ export const expectedDirectoryIdFileName = "expectedDirectoryId";
 export const newestLogFileName = "newestLog";
 /** See `historyFile.ts`. */
 export const historyFileName = "historyId";
+/** See `sessionSecretFile.ts`. */
+export const sessionSecretFileName = "sessionSecret";
 /** See `finalSnapshot.ts`. */
 export const finalSnapshotPrefix = "finalSnapshot.";
 /** Precedes the regular name of a snapshot or log that the server has kept only for the operator. */

@@ -219,9 +219,12 @@ export class ObserverMaster {
     if (nowMs < this.#nextPingMs || this.#isStopped) return;
     this.#nextPingMs = nowMs + this.#options.tickTimeMs / 2;
     this.learners.tick();
-    const data = this.#follower.supportsLease() ? encodePingData({ leaderTimeoutMs: 0 }) : null;
-    for (const learner of this.learners)
-      if (learner.isForwarding) this.learners.send(learner, PacketType.PING, this.#lastForwardedZxid, data);
+    for (const learner of this.learners) {
+      if (!learner.isForwarding) continue;
+      const secret = this.#options.getSecret?.(learner) ?? null;
+      const data = this.#follower.supportsLease() ? encodePingData({ leaderTimeoutMs: 0, secret }) : null;
+      this.learners.send(learner, PacketType.PING, this.#lastForwardedZxid, data);
+    }
   }
 
   /**

@@ -1,5 +1,10 @@
 import type { HistoryId } from "../../../protocol/records/election.ts";
-import type { MoveCount, MoveReport, MoveSummary } from "../../../protocol/records/extensions.ts";
+import type {
+  MoveCount,
+  MoveReport,
+  MoveSummary,
+  SessionSecret,
+} from "../../../protocol/records/extensions.ts";
 import type { PeerLogCode } from "../logMessage.ts";
 import type { LeaderRole, LearnerRole } from "../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../requests/zooKeeperServer.ts";
@@ -91,6 +96,8 @@ export type TruncateCallback = (isTruncated: boolean, hasKeptTree?: boolean) => 
 export interface SyncHistory {
   /** Checks the identity in LEADERINFO, which is null if the leader has sent none. Completes at once. */
   admitLeader?(history: HistoryId | null, epoch: number): LeaderAdmission;
+  /** Takes the leader's secret for session passwords, which is on disk before the next epoch is. */
+  adoptSecret?(secret: SessionSecret | null): void;
   writeEpoch(kind: EpochKind, epoch: number, done: () => void): void;
   /** Applies the rest of the log to the tree, because the leader has all of it. This completes at once. */
   applyDeferredTxns(): void;

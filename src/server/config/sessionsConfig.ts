@@ -5,6 +5,7 @@ import type { NameOfType } from "./settingsTable.ts";
 /** Tick time and session settings. */
 export interface SessionsConfig extends SessionOptions {
   readonly closeSessionTxnEnabled: boolean;
+  readonly secretSessionPasswords: boolean;
 }
 
 export function buildSessionsConfig(settings: Settings): SessionsConfig {
@@ -27,6 +28,7 @@ export function buildSessionsConfig(settings: Settings): SessionsConfig {
     localSessionsEnabled: settings.getBoolean("localSessionsEnabled"),
     localSessionsUpgradingEnabled: settings.getBoolean("localSessionsUpgradingEnabled"),
     closeSessionTxnEnabled: settings.getBoolean("closeSessionTxn.enabled"),
+    secretSessionPasswords: settings.getBoolean("zabra.secretSessionPasswords"),
   };
 }
 

@@ -1,6 +1,7 @@
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { PeerState, type Notification } from "../../../protocol/records/election.ts";
+import type { SessionPasswords } from "../../core/requests/sessions/sessionPasswords.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { DiskStorage, type ServerStorage } from "../../core/storage/diskStorage.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
@@ -301,6 +302,7 @@ interface MemberComponents {
   /** The file system that holds the epoch files. Null if all data is kept in memory. */
   readonly fileSystem: FileSystem | null;
   readonly loadedData: LoadedData;
+  readonly sessionPasswords: SessionPasswords;
   /** The hooks installed by `zabra observe`. Absent on a regular ensemble member. */
   readonly unlistedObserver?: UnlistedObserver | undefined;
 }
@@ -308,7 +310,15 @@ interface MemberComponents {
 /** Creates a member from the loaded data. Call `start` on the result. */
 export async function createMember(
   context: ServerContext,
-  { ensemble, transport, storage, fileSystem, loadedData, unlistedObserver }: MemberComponents,
+  {
+    ensemble,
+    transport,
+    storage,
+    fileSystem,
+    loadedData,
+    sessionPasswords,
+    unlistedObserver,
+  }: MemberComponents,
   createDeps: (data: PeerData) => MemberDeps,
 ): Promise<EnsembleMember> {
   if (!(storage instanceof DiskStorage) || fileSystem === null)
@@ -318,7 +328,13 @@ export async function createMember(
   const { tree, metrics } = loadedData;
   const dir = join(disk.dataDir, "version-2");
   const hasOracle = ensemble.oraclePath !== null;
-  const data = await loadPeerData({ ...ensemble, hasOracle, dir }, fileSystem, loadedData);
+  const options = {
+    ...ensemble,
+    hasOracle,
+    dir,
+    sessionPasswords: unlistedObserver === undefined ? sessionPasswords : null,
+  };
+  const data = await loadPeerData(options, fileSystem, loadedData);
   data.unlistedObserver = unlistedObserver ?? null;
   const warning = unlistedObserver === undefined ? checkStaleMembership(ensemble, disk.dataDir, tree) : null;
   if (warning !== null) log.warn(warning);

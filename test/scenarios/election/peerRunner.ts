@@ -68,6 +68,7 @@ export class PeerRunner {
   readonly #processes = new Map<bigint, RecordedProcess>();
   readonly #failures: string[] = [];
   readonly #historyIds: bigint[] = [];
+  readonly #keys: string[] = [];
   #config = parseMembers("1,2,3");
   #oracleSid: bigint | null = null;
   /** Collects the votes that arrive while servers are starting. Null at any other time. */
@@ -90,7 +91,10 @@ export class PeerRunner {
       case "server":
         return this.#defineServers(parseSids(target), args);
       case "start":
-        return this.#start(parseSids(target));
+        return this.#start(
+          parseSids(target),
+          !parseFields(args, ["no-secret-passwords"]).has("no-secret-passwords"),
+        );
       case "bootstrap":
         return this.#bootstrap(parseSids(target));
       case "kill":
@@ -108,6 +112,8 @@ export class PeerRunner {
         return this.#advance(Number(target));
       case "histories":
         return this.#printHistories();
+      case "passwords":
+        return this.#printPasswords();
       case "status":
         return this.#printStatus();
       default:
@@ -251,12 +257,12 @@ export class PeerRunner {
   }
 
   /** Starts the servers together: each of them receives the first votes of the others. */
-  async #start(sids: readonly bigint[]): Promise<void> {
+  async #start(sids: readonly bigint[], allowsSecretPasswords = true): Promise<void> {
     const firstVotes: (() => void)[] = [];
     this.#deferredDeliveries = firstVotes;
     for (const sid of sids) {
       if (this.#processes.has(sid)) throw new Error(`server ${sid} is already running`);
-      const process = this.#createProcess(sid);
+      const process = this.#createProcess(sid, allowsSecretPasswords);
       this.#processes.set(sid, process);
       void process.start();
       await this.#advance(0);
@@ -265,10 +271,10 @@ export class PeerRunner {
     for (const deliver of firstVotes) deliver();
   }
 
-  #createProcess(sid: bigint): RecordedProcess {
+  #createProcess(sid: bigint, allowsSecretPasswords: boolean): RecordedProcess {
     const { settings, configs, disk } = this.#getServer(sid);
     const fail = (message: string): void => void this.#failures.push(message);
-    return new RecordedProcess({ sid, configs, settings, clockRate: 1 }, disk, {
+    return new RecordedProcess({ sid, configs, settings, clockRate: 1, allowsSecretPasswords }, disk, {
       transcript: this.#transcript,
       network: this.#network,
       boundsChecker: new BoundsChecker(fail),
@@ -310,6 +316,18 @@ export class PeerRunner {
       if (id !== undefined && !this.#historyIds.includes(id)) this.#historyIds.push(id);
       const name = id === undefined ? "no identity" : `history ${"ABCDEF"[this.#historyIds.indexOf(id)]}`;
       this.#transcript.add("state", sid, `has ${name} and ${data?.tree.listEarlyZnodes(100).length} znodes`);
+    }
+  }
+
+  /** Prints each key as a letter, and which passwords new sessions get. */
+  #printPasswords(): void {
+    for (const { sid, data } of [...this.#processes.values()].toSorted((a, b) => Number(a.sid - b.sid))) {
+      const passwords = data?.sessionPasswords;
+      const key = passwords?.secret?.key?.join();
+      if (key !== undefined && !this.#keys.includes(key)) this.#keys.push(key);
+      const name = key === undefined ? "no key" : `key ${"ABCDEF"[this.#keys.indexOf(key)]}`;
+      const state = `secret passwords are ${passwords?.isEnabled === true ? "on" : "off"}`;
+      this.#transcript.add("state", sid, `has ${name} in version ${passwords?.secret?.version}; ${state}`);
     }
   }
 

@@ -49,6 +49,8 @@ export class Cluster {
   readonly slowDiskSids = new Set<bigint>();
   /** No sync that starts before this time completes earlier, on any disk. */
   disksStalledUntilMs = 0;
+  /** Whether a server has started with `zabra.secretSessionPasswords=false`. */
+  hasPreventedSecretPasswords = false;
   /** Number of actions passed to `schedule()` that have not run yet. */
   pendingActionCount = 0;
   /** Called with each new process, before it starts. */
@@ -158,7 +160,11 @@ export class Cluster {
       if (name === "write") return this.time.sleep(random.next() * 0.3 * latencyFactor);
       return undefined;
     };
-    const options = { sid, configs, settings, clockRate: this.#clockRates.get(sid) ?? 1, mutant };
+    // A downgrade keeps its sessions only with this setting.
+    const allowsSecretPasswords = !this.releases.canDowngrade && random.chance(0.95);
+    this.hasPreventedSecretPasswords ||= !allowsSecretPasswords;
+    const clockRate = this.#clockRates.get(sid) ?? 1;
+    const options = { sid, configs, settings, clockRate, mutant, allowsSecretPasswords };
     const release = this.releases.getRelease(sid);
     const process = release.createProcess(options, disk, this.#deps, random);
     const closeLearner = process.closeLearner.bind(process);

@@ -23,6 +23,8 @@ type SampledServerOptions = Required<
     | "sessionServerId"
     | "isUnlistedObserver"
     | "hooks"
+    // Each process has its own.
+    | "sessionPasswords"
     | "getStalledMs"
     // Not sampled, because leases are disabled only in test servers with a frozen clock.
     | "sessionLeases"

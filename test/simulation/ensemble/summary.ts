@@ -45,6 +45,8 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "writes of moved sessions": 0.08,
   "clients ahead of their server": 0.1,
   "wrong passwords": 0.04,
+  "sessions with a secret password": 0.5,
+  "sessions returned to ZooKeeper's password": 0.05,
   "expiry deadlines checked": 0.3,
   "confirmations requested from a deposed leader": 0.02,
   "resumes with a shorter timeout": 0.02,

@@ -135,6 +135,7 @@ const notificationArbitrary: fc.Arbitrary<election.Notification> = fc.oneof(
     ...voteFields,
     version: fc.constant(2),
     config: stringArbitrary,
+    secretVersion: fc.nat(),
     history: fc.record({
       id: longArbitrary,
       baseZxid: longArbitrary,

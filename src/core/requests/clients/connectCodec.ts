@@ -2,7 +2,6 @@ import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import type { JuteReader } from "../../../../protocol/jute/reader.ts";
 import type { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { ConnectRequest } from "../../../../protocol/records/client.ts";
-import { generateSessionPassword } from "../../jvm/sessionPassword.ts";
 import type { ServerState } from "../serverState.ts";
 import { DisconnectReason, type ClientConnection } from "./clientConnection.ts";
 import type { ConnectionManager } from "./connectionManager.ts";
@@ -52,14 +51,6 @@ function writeConnectResponse(
 
 export const emptyPassword: Uint8Array = new Uint8Array(16);
 
-/** Returns whether the two passwords are equal. A null password never matches. */
-export function isPasswordValid(actual: Uint8Array | null, expected: Uint8Array): boolean {
-  if (actual === null || actual.length !== expected.length) return false;
-  let difference = 0;
-  for (let i = 0; i < expected.length; i++) difference |= actual[i] ^ expected[i];
-  return difference === 0;
-}
-
 /** Writes the ConnectResponse that accepts or rejects a ConnectRequest. */
 export class ConnectResponder {
   readonly #state: ServerState;
@@ -79,7 +70,7 @@ export class ConnectResponder {
    * sent as a regular request.
    */
   accept(connection: ClientConnection): void {
-    const password = generateSessionPassword(connection.sessionId);
+    const password = this.#state.options.sessionPasswords.getPassword(connection.sessionId);
     const { out, sessionTimeoutMs, sessionId, sentReadOnlyByte } = connection;
     writeConnectResponse(out, sessionTimeoutMs, sessionId, password, sentReadOnlyByte, this.#isReadOnly);
     this.#state.stats.recordSent(connection.stats);

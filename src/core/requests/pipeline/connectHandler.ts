@@ -3,9 +3,8 @@ import type { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
-import { generateSessionPassword } from "../../jvm/sessionPassword.ts";
 import { DisconnectReason, type ClientConnection } from "../clients/clientConnection.ts";
-import { isPasswordValid, readHandshake } from "../clients/connectCodec.ts";
+import { readHandshake } from "../clients/connectCodec.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
 import type { CoreContext } from "../coreContext.ts";
 import { ConnectionThrottle, getConnectCost } from "../limits/connectionLimits.ts";
@@ -109,10 +108,12 @@ export class ConnectHandler {
   }
 
   #createSession(connection: ClientConnection): void {
-    let id = this.#sessionIdGenerator.next();
+    const { sessions, timeouts, options } = this.#server;
+    let id: bigint;
     // The monotonic clock resets on reboot, so a generated ID may belong to a session that is still alive.
     // Skip those IDs.
-    while (this.#server.sessions.get(id) !== undefined) id = this.#sessionIdGenerator.next();
+    do id = options.sessionPasswords.markSessionId(this.#sessionIdGenerator.next());
+    while (sessions.get(id) !== undefined || timeouts.has(id));
     if (this.#localSessionHandler !== null)
       return this.#createLocalSession(connection, id, this.#localSessionHandler);
     if (this.#server.role.kind === "readOnly") return this.#rejectGlobalSession(connection, id);
@@ -166,8 +167,9 @@ export class ConnectHandler {
   }
 
   /**
-   * Attaches a reconnecting client to its session. As in ZooKeeper, the session's old connection is closed
-   * before the password is checked.
+   * Attaches a reconnecting client to its session.
+   *
+   * DIFFERS: ZooKeeper closes the session's connection before it checks the password.
    */
   #reopenSession(connection: ClientConnection, sessionId: bigint, password: Uint8Array | null): void {
     const { role, options, timeouts, sessions, connections, connectResponder } = this.#server;
@@ -179,10 +181,12 @@ export class ConnectHandler {
     if (isForeignSession || (role.kind === "readOnly" && timeouts.has(sessionId)))
       return connections.close(connection, globalSessionRejectedReason);
     this.#server.metrics.counters.connectionRevalidateCount.add(1);
+    const verdict = options.sessionPasswords.verify(sessionId, password);
+    if (verdict === "unverified" && timeouts.has(sessionId))
+      return connections.close(connection, "cannot verify the session password");
+    if (verdict !== "valid") return connectResponder.reject(connection);
     const previous = sessions.get(sessionId)?.connection ?? null;
     if (previous !== null) connections.close(previous, DisconnectReason.clientReconnected);
-    if (!isPasswordValid(password, generateSessionPassword(sessionId)))
-      return connectResponder.reject(connection);
     this.disconnectSession(sessionId, DisconnectReason.clientReconnected);
     connection.sessionId = sessionId;
     this.#pendingResumes.set(sessionId, connection);

@@ -492,9 +492,10 @@ export class SessionIdGenerator {
     this.#firstSessionId = this.#nextSessionId = computeInitialSessionId(serverId, elapsedMs);
   }
 
-  /** Returns whether this ID was issued by `next`. */
+  /** Returns whether this ID was issued by `next`, regardless of `SessionPasswords.markSessionId`. */
   hasIssued(id: bigint): boolean {
-    return id >= this.#firstSessionId && id < this.#nextSessionId;
+    const firstId = this.#firstSessionId;
+    return id >> 56n === firstId >> 56n && BigInt.asUintN(48, id - firstId) < this.#nextSessionId - firstId;
   }
 
   next(): bigint {

@@ -76,9 +76,10 @@ export class QuorumPinger implements ReadBarrier {
    * that they do not time out while another voter is still receiving a snapshot. DIFFERS: a ZooKeeper leader
    * steps down after initLimit.
    */
-  pingAll(isEstablished: boolean): void {
+  pingAll(isEstablished: boolean, getData?: (learner: LearnerHandler) => Uint8Array): void {
     for (const learner of this.#learners)
-      if (isEstablished ? learner.isForwarding : learner.phase === "synced") this.ping(learner);
+      if (isEstablished ? learner.isForwarding : learner.phase === "synced")
+        this.ping(learner, getData?.(learner));
     this.advance();
   }
 

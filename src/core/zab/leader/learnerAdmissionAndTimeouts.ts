@@ -1,4 +1,5 @@
 import { JuteError } from "../../../../protocol/jute/juteError.ts";
+import type { SessionSecret } from "../../../../protocol/records/extensions.ts";
 import {
   LearnerInfo,
   learnerProtocolVersion,
@@ -23,6 +24,8 @@ export type SyncRetryBySid = Map<bigint, { readonly kind: SyncKind; readonly pee
 export interface LearnerMasterOptions {
   readonly sid: bigint;
   readonly committedLog: CommittedLog;
+  /** See `PasswordSwitch.getSecret`. */
+  readonly getSecret?: (learner: LearnerHandler) => SessionSecret | null;
   /** A leader needs this to outlive its role, because a failed sync can cost it its quorum. */
   readonly syncRetryBySid?: SyncRetryBySid;
   readonly tickTimeMs: number;

@@ -164,10 +164,13 @@ export class LearnerSyncer {
     this.#throttler = new LearnerSyncThrottler(options.maxConcurrentSyncs, options.metrics);
   }
 
-  /** Sends the epoch and the identity to the learner, which responds with ACKEPOCH. */
+  /** Sends the epoch, the identity and the secret to the learner, which responds with ACKEPOCH. */
   sendLeaderInfo(learner: LearnerHandler, epoch: number, history: HistoryId | null): void {
     learner.transitionTo("informed", this.#nowMs());
-    const data = encodeLeaderInfo(learnerProtocolVersion, history);
+    const data = encodeLeaderInfo(learnerProtocolVersion, {
+      history,
+      secret: this.#options.getSecret?.(learner) ?? null,
+    });
     this.#learners.send(learner, PacketType.LEADERINFO, makeZxid(epoch, 0), data);
   }
 

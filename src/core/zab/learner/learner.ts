@@ -679,6 +679,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
       this.#write(PacketType.ECHO, BigInt(Math.floor(this.#echoSentMs)));
     }
     if (data !== null) this.leaderTimeoutMs = data.leaderTimeoutMs;
+    if (data?.secret !== undefined) this.#history.adoptSecret?.(data.secret);
   }
 
   onLeaseResponse(response: Uint8Array): void {

@@ -1,6 +1,6 @@
 import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import {
-  decodeLeaderHistory,
+  decodeLeaderInfo,
   decodeMoveSummary,
   encodeAckEpoch,
   type MoveSummary,
@@ -394,7 +394,8 @@ export class LearnerSync {
       return this.#fail(`expected LEADERINFO but received ${packetTypeName(type)}`);
     const { acceptedEpoch, currentEpoch, leader, hasAbstained = false } = this.#state;
     this.#epoch = getEpoch(zxid);
-    const admission = this.#history.admitLeader?.(decodeLeaderHistory(data), this.#epoch);
+    const { history, secret } = decodeLeaderInfo(data);
+    const admission = this.#history.admitLeader?.(history, this.#epoch);
     if (admission === "reject") return this.#fail("the leader's data belongs to another history");
     this.#needsSnapshot ||= admission === "snapshot";
     if (this.#epoch < acceptedEpoch)
@@ -403,6 +404,7 @@ export class LearnerSync {
       );
     if (this.#isAheadOfLeader())
       return this.#fail("the leader may be missing transactions that this server has logged");
+    this.#history.adoptSecret?.(secret);
     if (this.#epoch === acceptedEpoch) return this.#sendAckEpoch(-1);
     this.#phase = "accepting";
     // Exclude a server that abstained from the epoch quorum only if the leader is not established yet. An

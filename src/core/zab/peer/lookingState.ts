@@ -139,7 +139,12 @@ export class LookingState {
     this.#listener = listener;
     this.voteSender = new VoteSender(tickTimeMs, (sid, vote) => {
       const ownHistory = history.guard.history;
-      io.network.notify(sid, ownHistory === null ? vote : { ...vote, history: ownHistory });
+      const secretVersion = history.passwordSwitch.announcedVersion;
+      io.network.notify(sid, {
+        ...vote,
+        ...(secretVersion === undefined ? {} : { secretVersion }),
+        ...(ownHistory === null ? {} : { history: ownHistory }),
+      });
     });
     this.election = new FastLeaderElection(
       deps.voters,

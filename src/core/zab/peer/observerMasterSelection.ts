@@ -86,6 +86,7 @@ export class ObserverMasterRole {
         sid,
         epoch,
         history: data.historyRecord.history,
+        getSecret: (observer) => this.#history.passwordSwitch.getSecret(observer),
         committedLog: data.committedLog,
         tickTimeMs,
         initLimit,

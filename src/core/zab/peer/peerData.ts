@@ -1,6 +1,7 @@
 import type { ZabraError } from "../../../util/zabraError.ts";
 import type { RestoredState } from "../../requests/maintenance/loadRestoredState.ts";
 import type { TreeLoader } from "../../requests/maintenance/treeAndSessionRecovery.ts";
+import type { SessionPasswords } from "../../requests/sessions/sessionPasswords.ts";
 import type { SessionTimeouts } from "../../requests/sessions/sessionTracker.ts";
 import type { DropReason, SuspendedClients } from "../../requests/suspendedClients.ts";
 import { createCommittedLogAppender, type CommittedLog } from "../../storage/committedLog.ts";
@@ -52,6 +53,8 @@ export class PeerData {
   corruption: ZabraError | null = null;
   /** Which history the data belongs to. Only `HistoryGuard` changes it after startup. */
   historyRecord = noHistoryRecord;
+  /** Null on an unlisted observer, which takes no part in the ensemble's secret. */
+  sessionPasswords: SessionPasswords | null = null;
   /** Timestamps of this peer's previous automatic repairs (`readRepairTimes`). */
   repairTimesMs: readonly number[] = [];
   /**

@@ -1,3 +1,4 @@
+import type { SessionSecret } from "../../../../protocol/records/extensions.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import { checkRepairable, recordRepair } from "../../storage/automaticRepair.ts";
@@ -11,6 +12,7 @@ import {
 } from "../../storage/epochFiles.ts";
 import type { FileSystem } from "../../storage/fileSystem.ts";
 import { writeHistoryRecord, type HistoryRecord } from "../../storage/historyFile.ts";
+import { writeSessionSecret } from "../../storage/sessionSecretFile.ts";
 import { readLeaderSnapshot } from "../../storage/snapshotReader.ts";
 import { streamSnapshot } from "../../storage/snapshotWriter.ts";
 import type { HistoryReader } from "../roleInterfaces.ts";
@@ -146,6 +148,10 @@ export class PeerDisk {
 
   writeHistoryRecord(record: HistoryRecord): void {
     this.#enqueue(() => writeHistoryRecord(this.#fileSystem, this.#options.dir, record));
+  }
+
+  writeSessionSecret(secret: SessionSecret): void {
+    this.#enqueue(() => writeSessionSecret(this.#fileSystem, this.#options.dir, secret));
   }
 
   /** See `copyCurrentData`. If the copy fails, no later operation runs, because it could discard the data. */

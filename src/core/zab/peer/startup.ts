@@ -1,8 +1,10 @@
 import type { StartupData } from "../../requests/maintenance/startupData.ts";
+import type { SessionPasswords } from "../../requests/sessions/sessionPasswords.ts";
 import { checkRepairable, createUnrepairableError, readRepairTimes } from "../../storage/automaticRepair.ts";
 import { loadEpochs } from "../../storage/epochFiles.ts";
 import type { FileSystem } from "../../storage/fileSystem.ts";
 import { noHistoryRecord, readHistoryRecord } from "../../storage/historyFile.ts";
+import { readSessionSecret } from "../../storage/sessionSecretFile.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import { PeerData } from "./peerData.ts";
 
@@ -12,6 +14,8 @@ interface PeerStartupOptions {
   readonly hasOracle: boolean;
   /** The directory that holds the snapshots and epoch files. */
   readonly dir: string;
+  /** Receives the stored secret. See `PeerData.sessionPasswords`. */
+  readonly sessionPasswords?: SessionPasswords | null;
 }
 
 /**
@@ -34,6 +38,8 @@ export async function loadPeerData(
   const record = await readHistoryRecord(fileSystem, dir);
   const { sharedConfigVersion } = record;
   data.historyRecord = epochs.current <= record.epoch ? record : { ...noHistoryRecord, sharedConfigVersion };
+  data.sessionPasswords = options.sessionPasswords ?? null;
+  if (data.sessionPasswords !== null) data.sessionPasswords.secret = await readSessionSecret(fileSystem, dir);
   data.hasOverride = recovery?.hasOverride ?? false;
   if (recovery?.hasLostLogs === true) data.markLogsLost();
   if (corruption !== null) data.discard(corruption);

@@ -97,6 +97,16 @@ export const sessionSettings = {
     description:
       "Longest session timeout. A client that requests more gets this value. `-1` selects the default.",
   },
+  "zabra.secretSessionPasswords": {
+    kind: "prop",
+    type: "boolean",
+    default: true,
+    addedIn: "Zabra",
+    description:
+      "Gives new sessions passwords that cannot be computed from their IDs, once every member can verify " +
+      "them. `false` on any member returns the ensemble to ZooKeeper's passwords, as a rollback requires. " +
+      "See [Session passwords](../securing.md#session-passwords).",
+  },
   localSessionsEnabled: {
     kind: "cfg",
     type: "boolean",

@@ -34,6 +34,10 @@ export class ReleaseManager {
         this.#previousReleaseSids.add(sid);
   }
 
+  get canDowngrade(): boolean {
+    return this.#previousRelease !== null;
+  }
+
   getRelease(sid: bigint): Release {
     return this.#previousReleaseSids.has(sid) ? (this.#previousRelease ?? currentRelease) : currentRelease;
   }

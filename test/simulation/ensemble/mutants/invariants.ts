@@ -123,7 +123,7 @@ export const invariantMutants: Mutants = {
     patches: [
       {
         file: "requests/pipeline/connectHandler.ts",
-        before: "!isPasswordValid(password, generateSessionPassword(sessionId))",
+        before: 'verdict !== "valid"',
         after: "password === null",
       },
     ],

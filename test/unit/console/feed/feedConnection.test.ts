@@ -4,6 +4,7 @@ import type { WebSocket } from "ws";
 import { FeedConnection, type FeedConnectionDeps } from "../../../../src/console/feed/feedConnections.ts";
 import type { FeedEvent } from "../../../../src/console/messages/feed.ts";
 import { generateSessionPassword } from "../../../../src/core/jvm/sessionPassword.ts";
+import { createServerOptions } from "../../../harness/coreHarness.ts";
 
 /** A fake console socket whose backpressure is controlled by the test. */
 class SlowSocket extends EventEmitter {
@@ -18,7 +19,7 @@ class SlowSocket extends EventEmitter {
 }
 
 describe("FeedConnection during authentication", () => {
-  const core = { timeouts: new Map([[7n, 4000]]), sessions: new Map() };
+  const core = { timeouts: new Map([[7n, 4000]]), sessions: new Map(), options: createServerOptions({}) };
   const password = Buffer.from(generateSessionPassword(7n)).toString("hex");
   let closeCodes: number[];
   let joinedCount: number;

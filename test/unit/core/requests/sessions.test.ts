@@ -97,12 +97,12 @@ describe("ZooKeeperServer session handling", () => {
     expect(client.callOk(OpCode.getEphemerals, { prefixPath: "/" }).ephemerals).to.deep.equal(["/eph"]);
   });
 
-  it("rejects a wrong password but still closes the session's existing connection", () => {
+  it("rejects a wrong password without closing the session's connection", () => {
     for (const passwd of [new Uint8Array(16), new Uint8Array(0), new Uint8Array(17), null]) {
       const harness = new CoreHarness();
       const previousClient = harness.createSession();
       expectRejected(reconnect(harness, previousClient, { passwd }));
-      expect(previousClient.closeReason).to.equal("client reconnected");
+      expect(previousClient.closeReason).to.equal(null);
       expect(
         reconnect(harness, previousClient).getConnectResponse().sessionId,
         "the session is still valid",

@@ -5,6 +5,7 @@ import { ConnectRequest, ConnectResponse } from "../../../../../protocol/records
 import { PacketType, type QuorumPacket } from "../../../../../protocol/records/quorum.ts";
 import { LoggedTxn } from "../../../../../protocol/records/txnCodec.ts";
 import { getEpoch } from "../../../../../protocol/zxidAndHex.ts";
+import { generateSessionPassword } from "../../../../../src/core/jvm/sessionPassword.ts";
 import type { ClientConnection } from "../../../../../src/core/requests/clients/clientConnection.ts";
 import type { Cluster } from "../../cluster.ts";
 import type { History } from "../history.ts";
@@ -32,6 +33,8 @@ export class SessionOracle {
   readonly #history: History;
   readonly #handshakes = new WeakMap<object, Handshake>();
   readonly #passwordById = new Map<bigint, string>();
+  /** The sessions that have received ZooKeeper's password in place of a secret one. */
+  readonly #revertedIds = new Set<bigint>();
   readonly #timeoutMsById = new Map<bigint, number>();
   /** The shortest timeout with which a client has tried to resume each session. */
   readonly #minTimeoutMsById = new Map<bigint, number>();
@@ -65,8 +68,7 @@ export class SessionOracle {
     const lastWriteZxid = this.#lastWriteZxidById.get(sessionId) ?? 0n;
     this.#handshakes.set(connection, { member, request, wasLive, lastWriteZxid });
     const timeoutMs = this.#negotiateTimeout(request);
-    const password = this.#passwordById.get(sessionId);
-    const hasWrongPassword = password !== undefined && password !== formatPassword(request.passwd);
+    const hasWrongPassword = this.#passwordById.has(sessionId) && !this.#isIssued(sessionId, request.passwd);
     if (!hasWrongPassword && timeoutMs > (this.#maxTimeoutMsById.get(sessionId) ?? Infinity)) {
       this.#maxTimeoutMsById.set(sessionId, timeoutMs);
       member.recordCase("resumes with a longer timeout");
@@ -81,6 +83,11 @@ export class SessionOracle {
     if (hasWrongPassword && connection.phase === "connecting")
       member.report(`started to resume session ${toHex(sessionId)} with a wrong password`);
     if (sessionId !== 0n && connection.sessionId === sessionId) this.#setOwner(member, sessionId, member);
+  }
+
+  #isIssued(sessionId: bigint, password: Uint8Array | null): boolean {
+    if (formatPassword(password) === this.#passwordById.get(sessionId)) return true;
+    return this.#revertedIds.has(sessionId) && isZooKeeperPassword(sessionId, password);
   }
 
   #negotiateTimeout({ timeOut }: ConnectRequest): number {
@@ -172,7 +179,7 @@ export class SessionOracle {
   /** A rejection tells a client with the right password that its session has expired. */
   #checkRejection({ member, request: { sessionId, passwd }, wasLive }: Handshake): void {
     if (!wasLive || !this.#history.liveSessions.has(sessionId)) return;
-    if (formatPassword(passwd) !== this.#passwordById.get(sessionId)) return;
+    if (!this.#isIssued(sessionId, passwd)) return;
     // An election ends a local session, and a read-only server may not know that its upgrade was committed.
     const isReadOnly = member.process.core?.role.kind === "readOnly";
     if (isReadOnly && this.#cluster.settings.server.localSessionsEnabled) return;
@@ -187,8 +194,14 @@ export class SessionOracle {
     const password = this.#passwordById.get(sessionId);
     if (request.sessionId !== 0n) {
       if (request.sessionId !== sessionId) return `instead of ${toHex(request.sessionId)}`;
-      if (formatPassword(request.passwd) !== password) return "with a wrong password";
-      return formatPassword(response.passwd) === password ? null : "and changed its password";
+      if (!this.#isIssued(sessionId, request.passwd)) return "with a wrong password";
+      if (formatPassword(response.passwd) === formatPassword(request.passwd)) return null;
+      const canRevert =
+        this.#cluster.hasPreventedSecretPasswords && isZooKeeperPassword(sessionId, response.passwd);
+      if (!canRevert) return "and changed its password";
+      this.#revertedIds.add(sessionId);
+      member.recordCase("sessions returned to ZooKeeper's password");
+      return null;
     }
     if (password !== undefined) return "as new, although its ID was issued before";
     if (BigInt.asUintN(8, sessionId >> 56n) !== member.sid) return "with the ID of another server";
@@ -197,6 +210,8 @@ export class SessionOracle {
     const key = `${member.sid} ${newPassword}`;
     if (this.#passwords.has(key)) return "with the password of another session";
     this.#passwords.add(key);
+    if (!isZooKeeperPassword(sessionId, response.passwd))
+      member.recordCase("sessions with a secret password");
     this.#passwordById.set(sessionId, newPassword);
     this.#timeoutMsById.set(sessionId, timeOut);
     this.#maxTimeoutMsById.set(sessionId, timeOut);
@@ -257,4 +272,8 @@ function decodeConnectRequest(frame: Uint8Array): ConnectRequest | null {
 
 function formatPassword(password: Uint8Array | null): string {
   return Buffer.from(password ?? []).toString("hex");
+}
+
+function isZooKeeperPassword(sessionId: bigint, password: Uint8Array | null): boolean {
+  return formatPassword(password) === formatPassword(generateSessionPassword(sessionId));
 }

@@ -44,6 +44,7 @@ function setUp({
       history: {
         data,
         guard: new HistoryGuard(stub(data), stub()),
+        passwordSwitch: {},
         needsSnapshot,
         isSettled: true,
         lastLoggedZxid: 0n,

@@ -20,6 +20,7 @@ function serveObserver({ forceSnapshot = false, hasAmbiguousZxids = false, isSup
     stub(options),
     stub({
       data: { committedLog: new CommittedLog(), lastZxid: 0n, historyRecord: { history: null } },
+      passwordSwitch: { getSecret: () => null },
       openReader: () => ({ close: noop }),
       stream: (...args: (() => void)[]) => args[3](),
     }),

@@ -1,0 +1,115 @@
+import type { SessionSecret } from "../../../../protocol/records/extensions.ts";
+import { formatServerList } from "../../metrics/healthChecks.ts";
+import type { SessionPasswords } from "../../requests/sessions/sessionPasswords.ts";
+import { formatSessionSecret } from "../../storage/sessionSecretFile.ts";
+import type { LearnerHandler } from "../leader/learnerHandler.ts";
+import type { ConfigStore } from "./configStore.ts";
+import type { PeerData } from "./peerData.ts";
+import type { PeerIo } from "./peerIo.ts";
+
+/**
+ * Keeps the secret for session passwords the same on all members. The leader switches secret passwords on
+ * once every member has announced that it verifies them, and off as soon as one has not. See "Session
+ * passwords" in docs/design/ensemble.md.
+ */
+export class PasswordSwitch {
+  readonly #data: Pick<PeerData, "sessionPasswords" | "timeouts">;
+  readonly #config: Pick<ConfigStore, "committed" | "lastSeen">;
+  readonly #io: Pick<PeerIo, "disk" | "report">;
+  /** The version in each server's latest notification, or null if it needs ZooKeeper's passwords. */
+  readonly #versionBySid = new Map<bigint, number | null>();
+
+  constructor(
+    data: Pick<PeerData, "sessionPasswords" | "timeouts">,
+    config: Pick<ConfigStore, "committed" | "lastSeen">,
+    io: Pick<PeerIo, "disk" | "report">,
+  ) {
+    this.#data = data;
+    this.#config = config;
+    this.#io = io;
+  }
+
+  /** What this member announces in its notifications, if it verifies and allows secret passwords. */
+  get announcedVersion(): number | undefined {
+    const passwords = this.#data.sessionPasswords;
+    return passwords?.isAllowed === true ? (passwords.secret?.version ?? 0) : undefined;
+  }
+
+  /** @param hasSameHistory If false, the version may count the switches of another ensemble. */
+  onNotification(sid: bigint, version: number | undefined, hasSameHistory: boolean): void {
+    if (version === undefined) this.#versionBySid.set(sid, null);
+    else this.#versionBySid.set(sid, hasSameHistory ? version : 0);
+  }
+
+  /** A server announces itself before a reconfiguration adds it, so it is known while it is connected. */
+  onConnectionLost(sid: bigint): void {
+    if (!this.#config.lastSeen.servers.has(sid)) this.#versionBySid.delete(sid);
+  }
+
+  /** Called on the leader whenever the members or their announcements change. Returns true after a change. */
+  decide(localSid: bigint): boolean {
+    const sids = [...this.#config.committed.servers.keys()];
+    const versions = sids.map((sid) =>
+      sid === localSid ? (this.announcedVersion ?? null) : this.#versionBySid.get(sid),
+    );
+    const opposingSids = sids.filter((_, i) => versions[i] === null);
+    const wasEnabled = this.#isEnabled;
+    const hasChanged = this.#update((passwords) => {
+      const secret = passwords.ensureKey(this.#data.timeouts.keys());
+      // A previous leader may have switched off without reaching this server.
+      const offVersions = versions.map((version) => (version ?? 0) & ~1);
+      passwords.secret = { ...secret, version: Math.max(secret.version, ...offVersions) };
+      if (opposingSids.length > 0) passwords.setEnabled(false);
+      else if (!versions.includes(undefined)) passwords.setEnabled(true);
+    });
+    if (this.#isEnabled && !wasEnabled) this.#io.report("info", "new sessions now get secret passwords");
+    if (wasEnabled && !this.#isEnabled)
+      this.#warnAboutSwitch(opposingSids.length > 0 ? formatServerList(opposingSids) : "a member");
+    return hasChanged;
+  }
+
+  /** Called on a learner. `secret` is null if its leader cannot verify secret passwords. */
+  adopt(secret: SessionSecret | null): void {
+    if (secret === null && this.#isEnabled) this.#warnAboutSwitch("the leader");
+    this.#update((passwords) => {
+      if (secret === null) passwords.setEnabled(false);
+      // The key is a view of the packet.
+      else passwords.secret = { ...secret, key: secret.key && Uint8Array.from(secret.key) };
+    });
+  }
+
+  /** Returns what a leader or observer master sends to a learner. An unlisted observer gets no key. */
+  getSecret({ sid, isParticipant }: Pick<LearnerHandler, "sid" | "isParticipant">): SessionSecret | null {
+    const secret = this.#data.sessionPasswords?.secret ?? null;
+    if (secret === null || isParticipant || this.#config.committed.servers.has(sid)) return secret;
+    return { ...secret, key: null };
+  }
+
+  /** Also called after another process has deleted the file. */
+  store(): void {
+    const secret = this.#data.sessionPasswords?.secret ?? null;
+    if (secret !== null) this.#io.disk.writeSessionSecret(secret);
+  }
+
+  get #isEnabled(): boolean {
+    return this.#data.sessionPasswords?.isEnabled === true;
+  }
+
+  #update(change: (passwords: SessionPasswords) => void): boolean {
+    const passwords = this.#data.sessionPasswords;
+    if (passwords === null) return false;
+    const previousText = formatSessionSecret(passwords.secret);
+    change(passwords);
+    if (formatSessionSecret(passwords.secret) === previousText) return false;
+    this.store();
+    return true;
+  }
+
+  #warnAboutSwitch(servers: string): void {
+    this.#io.report(
+      "warn",
+      "sessions now have ZooKeeper's passwords, which a client can compute from their IDs. The cause is " +
+        `zabra.secretSessionPasswords=false, ZooKeeper or an earlier release on ${servers}`,
+    );
+  }
+}
