@@ -1,6 +1,13 @@
 import { join } from "node:path";
 import { RawClient } from "../../../test/harness/rawClient.ts";
-import { allocatePorts, Server, superUser, superUserSettings, type Settings } from "../../harness/server.ts";
+import {
+  migrationSettings,
+  allocatePorts,
+  Server,
+  superUser,
+  superUserSettings,
+  type Settings,
+} from "../../harness/server.ts";
 
 const adminTimeoutMs = 600_000;
 
@@ -27,6 +34,8 @@ const commonSettings = {
   extendedTypesEnabled: "true",
   enforceQuota: "true",
   ...superUserSettings,
+  // Each server must open the other's data with its sessions.
+  ...migrationSettings,
 };
 
 // Exit normally on a signal, so that the servers are killed.

@@ -18,7 +18,13 @@ import { compareNodes, sharedHistoryOptions } from "../../harness/compareTrees.t
 import { assertNoDigestMismatch } from "../../harness/digests.ts";
 import { dumpTree, type TreeDump } from "../../harness/dumpTree.ts";
 import { createSeededRandom } from "../../harness/load.ts";
-import { createStandalone, startStandalone, type Server, type ServerOptions } from "../../harness/server.ts";
+import {
+  migrationSettings,
+  createStandalone,
+  startStandalone,
+  type Server,
+  type ServerOptions,
+} from "../../harness/server.ts";
 import { verifyWriter, Writer } from "../../harness/writer.ts";
 import { generateRoundSettings, moveLogs, toLaunchOptions, type RoundSettings } from "./roundSettings.ts";
 import { diffSessions, dumpSessions, type SessionDump } from "./sessionDump.ts";
@@ -49,7 +55,12 @@ const closedSessionPaths: string[] = [];
 
 async function runRound(roundNumber: number, settings: RoundSettings): Promise<void> {
   const name = implementations[roundNumber % implementations.length];
-  const options = toLaunchOptions(settings, tempDir);
+  const launchOptions = toLaunchOptions(settings, tempDir);
+  const isMigration = implementations.some((implementation) => implementation !== "zabra");
+  const options = {
+    ...launchOptions,
+    settings: { ...launchOptions.settings, ...(isMigration && migrationSettings) },
+  };
   moveLogs(tempDir, settings.hasSeparateLogDir);
   if (settings.killDuringStartupMs !== null) {
     const doomedServer = await createStandalone(name, { ...options, dir: tempDir });

@@ -12,6 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { Ensemble, type Member } from "../../harness/ensemble.ts";
 import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
+import { migrationSettings } from "../../harness/server.ts";
 import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
 import { runRounds } from "./rounds.ts";
 
@@ -32,7 +33,7 @@ const deadlineMs =
   Date.now() + Number(values.seconds ?? (values.rounds === undefined ? 60 : Infinity)) * 1000;
 const seed = Number(values.seed);
 const random = createSeededRandom(seed);
-const ensemble = await Ensemble.create(kinds);
+const ensemble = await Ensemble.create(kinds, { settings: values.migrate ? migrationSettings : {} });
 const { members } = ensemble;
 
 function log(message: string): void {

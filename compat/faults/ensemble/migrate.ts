@@ -18,6 +18,7 @@ import { fail, pass, printTotals, totals } from "../../../test/harness/results.t
 import { Ensemble, type Member } from "../../harness/ensemble.ts";
 import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
 import { reconfigureWithRetry, waitForSameConfig } from "../../harness/reconfig.ts";
+import { migrationSettings } from "../../harness/server.ts";
 import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
 import { ServiceSetup } from "./serviceSetup.ts";
 
@@ -39,6 +40,7 @@ const voterCount = Number(values.voters);
 const memberCount = voterCount + Number(values.observers);
 const ensemble = await Ensemble.create(Array<string>(memberCount).fill(values.from), {
   settings: {
+    ...migrationSettings,
     ...(values.reconfig && { reconfigEnabled: true }),
     ...(values.service && ServiceSetup.settings),
   },

@@ -10,10 +10,12 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
+import { generateSessionPassword } from "../../../src/core/jvm/sessionPassword.ts";
 import { fail, pass, printSkipped, printTotals } from "../../../test/harness/results.ts";
 import { Ensemble } from "../../harness/ensemble.ts";
 import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
 import { repoRoot, zabraBin } from "../../harness/paths.ts";
+import { migrationSettings } from "../../harness/server.ts";
 import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
 import { baseline } from "../../releases/baseline.ts";
 
@@ -60,6 +62,11 @@ async function upgradeAndRollBack(): Promise<void> {
     for (const member of members) member.prefix = toPrefix(releaseProgram);
     await ensemble.start();
     await restartAll(`the current code in place of ${releaseName}`, zabraBin);
+    const { sessionId, password } = await client.renew();
+    if (password.equals(generateSessionPassword(sessionId)))
+      throw new Error("a new session has no secret password after the upgrade");
+    for (const member of members) member.configure(migrationSettings);
+    await restartAll("ZooKeeper's session passwords", zabraBin);
     await restartAll(releaseName, releaseProgram);
     await client.close();
     await ensemble.destroy();

@@ -82,8 +82,8 @@ export function reconnect(sequence: Sequence): void {
   const isDisconnected =
     sequence.disconnected.length > 0 && (sequence.conns.length === 0 || random.chance(0.6));
   const previousConn = isDisconnected ? pick(random, sequence.disconnected) : sequence.pickConn();
-  if (sequence.conns.includes(previousConn) && random.chance(0.5))
-    sequence.steps.push({ kind: "drop", conn: previousConn.number });
+  const wasOpen = sequence.conns.includes(previousConn);
+  const shouldDrop = wasOpen && random.chance(0.5);
   sequence.conns = sequence.conns.filter((conn) => conn !== previousConn);
   sequence.disconnected = sequence.disconnected.filter((conn) => conn !== previousConn);
   const connId = sequence.allocateConnId();
@@ -95,6 +95,9 @@ export function reconnect(sequence: Sequence): void {
     [5, { readOnly: "yes" as const }],
     [5, { readOnly: "absent" as const }],
   ]);
+  // For a wrong password, ZooKeeper closes the previous connection, and Zabra does not.
+  if (shouldDrop || (wasOpen && "password" in overrides))
+    sequence.steps.push({ kind: "drop", conn: previousConn.number });
   const lastSeen = random.chance(0.7) ? { seen: { conn: previousConn.number } } : {};
   const timeoutMs = pick(random, sessionTimeoutsMs);
   sequence.steps.push({
