@@ -134,7 +134,7 @@ function writePackageFiles(stagingDir, inputs) {
     ],
     [/^ExecStart=.*/m, `ExecStart=/${libDir}/service start`],
     [/zabra status \S+/, `/${libDir}/service status`],
-    [/^#.*\nEnvironmentFile=.*\n/m, ""],
+    [/^#.*\nEnvironmentFile=.*\n#.*\nExecStartPre=(.*\\\n)*.*\n/m, ""],
     // Remove StateDirectory and LogsDirectory, because postinst creates both directories. With these
     // directives, systemd would fail to start the service if either is a symbolic link, and would silently
     // recreate a missing dataDir or dataLogDir.

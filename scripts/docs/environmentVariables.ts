@@ -407,8 +407,9 @@ export const variableGroups: readonly VariableGroup[] = [
       [
         "ZABRA_ENV_FILES",
         "none",
-        "Tells the server that a script has already read `zookeeper-env.sh` and `java.env`.",
+        "Directory whose `zookeeper-env.sh` and `java.env` a script has already applied.",
       ],
+      ["ZABRA_INHERITED_FLAGS", "none", "`SERVER_JVMFLAGS` and `JVMFLAGS` before a script read those files."],
       [
         "ZABRA_SCRIPT_DIR",
         "`../bin` relative to `zoo.cfg`",

@@ -63,6 +63,8 @@ run_zkenv() {
 set -a
 # The server scans the scripts in this directory for options that would be lost.
 export ZABRA_SCRIPT_DIR="$ZOOBINDIR"
+# The server verifies that the files have not overwritten a security option.
+export ZABRA_INHERITED_FLAGS="${SERVER_JVMFLAGS:-} ${JVMFLAGS:-}"
 ZABRA_ZKENV=''
 # Skip Debian's zkEnv.sh, which only sources the `environment` file handled below.
 for file in "$ZOOBINDIR/zkEnv.sh" "$ZOOBINDIR/../libexec/zkEnv.sh"; do
@@ -86,8 +88,10 @@ case ${SERVER_JVMFLAGS:-} in
   "${ZABRA_IMAGE_FLAGS:-}"*) ;;
   *) SERVER_JVMFLAGS="$ZABRA_IMAGE_FLAGS $SERVER_JVMFLAGS" ;;
 esac
-# Prevent the server from reading zookeeper-env.sh and java.env again.
-export ZABRA_ENV_FILES='done'
+# The files may have turned off `set -a`.
+export SERVER_JVMFLAGS JVMFLAGS
+# The server verifies that the files in this directory ran without errors, but does not apply them again.
+export ZABRA_ENV_FILES="$ZOOCFGDIR"
 set +a
 
 case ${ZOOCFG:=zoo.cfg} in

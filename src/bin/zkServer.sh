@@ -73,7 +73,19 @@ apply_image_defaults() {
   export ZABRA_IMAGE_DEFAULTS
 }
 
+# Fails if a script that may set security options is unreadable or has a syntax error, after which the shell
+# continues. The server checks java.env and zookeeper-env.sh.
+check_scripts() {
+  for file in "${ZABRA_ZKENV:-$ZOOBINDIR/zkEnv.sh}" "$ZOOCFGDIR/environment"; do
+    [ -e "$file" ] || [ -L "$file" ] || continue
+    "$([ -n "${BASH_VERSION:-}" ] && echo bash || echo sh)" -n "$file" && continue
+    echo "$0: the options in $file would be lost; correct the file, and let the user $(id -un) read it" >&2
+    return 2
+  done
+}
+
 start() {
+  check_scripts || fail 'Starting zookeeper ... FAILED TO START'
   apply_image_defaults
   check_data_dirs
   printf 'Starting zookeeper ... '
@@ -131,7 +143,7 @@ stop() {
 
 # DIFFERS: ZooKeeper stops a running server even if the new configuration is invalid.
 restart() {
-  if ! errors=$("$ZABRA_PROGRAM" "$ZOOCFG" --check-config 2>&1 </dev/null); then
+  if ! errors=$(check_scripts 2>&1 && "$ZABRA_PROGRAM" "$ZOOCFG" --check-config 2>&1 </dev/null); then
     printf '%s\n' "$errors" "$0: the configuration is invalid, so no server was stopped" >&2
     fail 'Starting zookeeper ... FAILED TO START'
   fi
@@ -161,6 +173,7 @@ echo "Using config: $ZOOCFG" >&2
 case $subcommand in
   start) start ;;
   start-foreground)
+    check_scripts || exit
     apply_image_defaults
     check_data_dirs
     [ -n "${ZOO_NOEXEC:-}" ] || exec "$ZABRA_PROGRAM" "$ZOOCFG"

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { lstatSync, readFileSync } from "node:fs";
 import { getErrorCode, getErrorMessage } from "../util/errorInspection.ts";
 import { ZabraError, type ZabraErrorCode } from "../util/zabraError.ts";
 
@@ -15,6 +15,16 @@ export function readTextFile(file: string, readFile: (file: string) => Uint8Arra
     throw createFileError("cannot be read", error);
   }
   return decodeText(bytes);
+}
+
+/** Returns true if the path exists. Unlike `existsSync`, this includes a link whose target is missing. */
+export function isPresent(path: string): boolean {
+  try {
+    lstatSync(path);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /**

@@ -14,9 +14,8 @@
 import { createInterface } from "node:readline";
 import { clearInterval, setInterval } from "../node/realTime.ts";
 import { findProviderScheme } from "../server/config/authConfig.ts";
-import { isServerProperty } from "../server/config/jvmOptionsAndEnv.ts";
 import { loadConfig, type LoadedConfig } from "../server/config/loadConfig.ts";
-import { findSettingSpec } from "../server/config/settingsTable.ts";
+import { findSettingSpec, isServerProperty } from "../server/config/settingsTable.ts";
 import * as diskBackend from "../server/disk/diskBackend.ts";
 import { createDelegatingLog } from "../server/log/embeddedLogger.ts";
 import { LOG_LEVELS, parseLogLevel } from "../server/log/levels.ts";

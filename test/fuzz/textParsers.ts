@@ -20,7 +20,6 @@ import { decodeText } from "../../src/node/textFile.ts";
 import { parseCredentials } from "../../src/server/admin/auth.ts";
 import { parseWhitelist } from "../../src/server/admin/fourLetter/namesAndWhitelist.ts";
 import { redactConfig } from "../../src/server/admin/responseRedaction.ts";
-import { readAssignments } from "../../src/server/config/envFileParser.ts";
 import { parseArgumentFile } from "../../src/server/config/jvmOptionsAndEnv.ts";
 import { loadConfig } from "../../src/server/config/loadConfig.ts";
 import { parseJavaProperties } from "../../src/server/config/propertiesFileParser.ts";
@@ -52,7 +51,7 @@ export interface TextParser {
 const repeatToLimit = (fragment: string): string => fragment.repeat(100_000 / fragment.length);
 
 function loadFiles(directory: string, files: Readonly<Record<string, string>>): unknown {
-  const allFiles = { "zoo.cfg": "dataDir=$DATA\nclientPort=2181\n", "java.env": "", myid: "1\n", ...files };
+  const allFiles = { "zoo.cfg": "dataDir=$DATA\nclientPort=2181\n", myid: "1\n", ...files };
   for (const [name, text] of Object.entries(allFiles)) writeFileSync(join(directory, name), text);
   return loadConfig({ file: join(directory, "zoo.cfg"), env: { DATA: directory } });
 }
@@ -62,7 +61,7 @@ const ensembleConfig =
 
 /**
  * Every text parser that Zabra implements itself. krb5.conf is excluded because the system's GSSAPI library
- * parses it.
+ * parses it, and java.env because a shell runs it.
  */
 export const textParsers: readonly TextParser[] = [
   {
@@ -86,17 +85,6 @@ export const textParsers: readonly TextParser[] = [
     name: "myid",
     samples: ["1\n"],
     parse: (text, directory) => loadFiles(directory, { "zoo.cfg": ensembleConfig, myid: text }),
-  },
-  {
-    name: "java.env",
-    samples: [
-      "#!/bin/sh\nA='-Da=b' # note\nexport JVMFLAGS=\"$A ${B:-x} \\\n -Xmx1g\"\nif [ -f x ]; then C=`d`; fi\nD=$(a (b)) && e\n",
-    ],
-    regressions: ['export A="-Xmx1g"\u00a0\n', "A=1\u3000\n", "\f", `A=x\n${"A=$A$A\n".repeat(40)}`],
-    parse: (text, directory) => [
-      readAssignments(text, () => undefined),
-      loadFiles(directory, { "java.env": text }),
-    ],
   },
   {
     name: "JVM options",

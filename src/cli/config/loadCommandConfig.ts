@@ -1,9 +1,11 @@
 import { splitShellArgs } from "../../node/shellQuote.ts";
 import type { ConfigInput } from "../../server/config/defaultsAndOverrides.ts";
-import { getSharedVariables, isServerProperty } from "../../server/config/jvmOptionsAndEnv.ts";
+import { getSharedVariables } from "../../server/config/jvmOptionsAndEnv.ts";
 import { loadConfig, type LoadedConfig } from "../../server/config/loadConfig.ts";
+import { isRequiredOption } from "../../server/config/securityValues.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import type { Environment } from "../../server/config/settingsStore.ts";
+import { isServerProperty } from "../../server/config/settingsTable.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import type { Command } from "../parsedCommand.ts";
 import { applyLogback, isUsedByLogback } from "./logbackXml.ts";
@@ -20,7 +22,7 @@ const lazyPreflightCheck: PreflightCheck = async (config) =>
 /**
  * Loads the configuration specified by the command line and the environment. Rejects with a `ZabraError` if
  * it is invalid. Options in shared variables such as JAVA_TOOL_OPTIONS may be intended for other Java
- * programs, so they are ignored if they alone would cause startup to fail.
+ * programs, so they are ignored if they alone would cause startup to fail, unless they secure the server.
  */
 export async function loadCommandConfig(
   { positional, options, defines, isReadOnly }: ServeCommand,
@@ -108,9 +110,11 @@ function omitProperties(
   return result;
 }
 
-/** Returns the names of the -D options that apply to a server. */
+/** Returns the names of the -D options that apply to a server, and that the server may ignore. */
 function parsePropertyNames(text = ""): string[] {
-  const propertyNames = splitShellArgs(text).map((arg) => /^-D([^=]+)/.exec(arg)?.[1] ?? "");
+  const propertyNames = splitShellArgs(text)
+    .filter((arg) => !isRequiredOption(arg))
+    .map((arg) => /^-D([^=]+)/.exec(arg)?.[1] ?? "");
   return propertyNames.filter((name) => name !== "" && isServerProperty(name));
 }
 

@@ -1,6 +1,6 @@
-import { accessSync, constants, readFileSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { createFileError } from "../../node/textFile.ts";
+import { createFileError, isPresent } from "../../node/textFile.ts";
 import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isRegenerable } from "./configDraft.ts";
@@ -90,6 +90,9 @@ function findSuppliedFiles(files: ContainerFiles, confDir: string, name: string)
       confDir === join(files.root, "conf") ||
       files.mountPoints.some((mountPoint) => mountPoint === path || mountPoint === dir);
     const text = isVisible ? readOptionalFile(path) : null;
+    // Do not replace the file with a generated one, which would lack its security settings.
+    if (isVisible && isPresent(path) && !existsSync(path))
+      throw new ZabraError(`${path} is a link to a missing file`, "provide that file, or correct the link");
     return text === null || isRegenerable(text) ? [] : [{ image, path, text }];
   });
 }

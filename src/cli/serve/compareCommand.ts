@@ -7,7 +7,6 @@ import { decodeJavaLong, parseJavaDouble, parseJavaLong } from "../../server/con
 import {
   collectSystemProperties,
   expandArgumentFiles,
-  isServerProperty,
   parseArgumentFile,
   parseHeapLimit,
   type JvmOptionSource,
@@ -18,6 +17,7 @@ import { parseJavaProperties, standardJvmProperties } from "../../server/config/
 import { ConfigNotices, Settings, type SourcedValue } from "../../server/config/settingsStore.ts";
 import {
   findSettingSpec,
+  isServerProperty,
   getPropertyName,
   getSettingSpec,
   isNonServerSetting,

@@ -52,6 +52,7 @@ const SCHEME_BY_CLASS: ReadonlyMap<string, AuthProviderScheme> = new Map([
 
 /** The key provider is recognized only so that a server does not start without its protection. */
 const supportedClasses = [...SCHEME_BY_CLASS.keys()].filter((name) => SCHEME_BY_CLASS.get(name) !== "key");
+export const supportedProviderHint = `supported classes in ${AUTH_PACKAGE}: ${supportedClasses.join(", ")}`;
 
 /** Returns the scheme of a provider class, or undefined if Zabra does not implement the class. */
 export function findProviderScheme(className: string): AuthProviderScheme | undefined {
@@ -124,7 +125,7 @@ function readProviderSchemes(
       settings.notices.warn(
         `${describeSetting(name, settings.find(name))}: this authentication provider is not supported, ` +
           "so credentials and ACLs that use it are not applied",
-        `supported classes in ${AUTH_PACKAGE}: ${supportedClasses.join(", ")}`,
+        supportedProviderHint,
       );
       continue;
     }

@@ -41,8 +41,8 @@ export interface ConfigInput {
   /** Server ID of an in-memory member, which has no myid file. Used only by test servers (src/testing). */
   readonly memberId?: bigint | undefined;
   /**
-   * True if the configuration is only inspected and no server is started. An unknown security setting is then
-   * a warning rather than an error.
+   * True if the configuration is only inspected and no server is started. An unknown or invalid security
+   * setting, or an options file that fails, is then a warning rather than an error.
    */
   readonly isReadOnly?: boolean | undefined;
   /** Returns true if the caller uses the property, for example because logback.xml references it. */

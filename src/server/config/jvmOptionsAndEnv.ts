@@ -1,25 +1,18 @@
-import { basename, dirname, join } from "node:path";
+import { basename } from "node:path";
 import { splitShellArgs } from "../../node/shellQuote.ts";
-import { readTextFile } from "../../node/textFile.ts";
+import { isPresent, readTextFile } from "../../node/textFile.ts";
 import { bytesPerMebibyte, toMebibytes } from "../../util/byteSizes.ts";
-import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { getTotalMemoryBytes, type MemoryLimit } from "../runtime/limits/memoryMonitor.ts";
 import { isNodeHeapSizeSet } from "../runtime/limits/v8HeapLimit.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
-import {
-  readAssignments,
-  restoreOriginalText,
-  unevaluatedMarker,
-  type Assignment,
-  type ParsedScript,
-} from "./envFileParser.ts";
+import { readOptionsFiles, type OptionsFiles } from "./optionsFiles.ts";
 import type { ConfigNotices, Settings, SourcedValue, Environment } from "./settingsStore.ts";
 import {
   findSettingSpec,
-  getPropertyName,
   getSettingSpec,
   isNonServerSetting,
+  isServerProperty,
   isSettingName,
   SETTING_SPECS,
   type SettingName,
@@ -36,8 +29,6 @@ const JVM_VARIABLES = ["KAFKA_HEAP_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS
 const SERVER_VARIABLES = ["SERVER_JVMFLAGS", "JVMFLAGS"];
 /** Variables that the start scripts convert to -Xmx, in MB. */
 const HEAP_VARIABLES = ["ZK_SERVER_HEAP", "ZOO_HEAP_SIZE"];
-/** Files next to zoo.cfg that zkEnv.sh sources, in this order. */
-const SHELL_FILES = ["zookeeper-env.sh", "java.env"];
 /** Variables that apply only to clients. */
 const CLIENT_VARIABLES = new Set(["CLIENT_JVMFLAGS", "ZK_CLIENT_HEAP", "NODE_OPTIONS"]);
 
@@ -56,9 +47,11 @@ const CLIENT_VARIABLES = new Set(["CLIENT_JVMFLAGS", "ZK_CLIENT_HEAP", "NODE_OPT
  * Warns about options in variables that no script passes to the server, and suggests where to put them.
  */
 export function collectOptionSources(
-  { file, env = {}, defines = [], definesOrigin = "the arguments" }: ConfigInput,
+  input: ConfigInput,
   notices: ConfigNotices,
-): JvmOptionSource[] {
+): { readonly sources: JvmOptionSource[]; readonly optionsFiles: OptionsFiles } {
+  const { file, env = {}, defines = [], definesOrigin = "the arguments" } = input;
+  const optionsFiles = readOptionsFiles(input, [...JVM_VARIABLES, ...SERVER_VARIABLES], notices);
   const imageVariables = env["ZABRA_IMAGE_OPTION_VARIABLES"]?.match(/\S+/g)?.slice() ?? [];
   const sharedVariables = getSharedVariables(file).filter((name) => !imageVariables.includes(name));
   const sharedSources = sharedVariables.map((name) => {
@@ -73,22 +66,39 @@ export function collectOptionSources(
     createOptionSource("the image's defaults", env["ZABRA_IMAGE_DEFAULTS"]),
     ...sharedSources,
     ...HEAP_VARIABLES.flatMap((name) => getHeapSources(env[name], name)),
-    ...(file === undefined || env["ZABRA_ENV_FILES"] !== undefined
-      ? []
-      : SHELL_FILES.flatMap((name) => readShellFileSources(join(dirname(file), name), env, notices))),
+    ...optionsFiles.appliedVariables.flatMap((variables) => getFileSources(variables, optionsFiles)),
     ...getAutocreateSources(env["ZOO_DATADIR_AUTOCREATE_DISABLE"], "ZOO_DATADIR_AUTOCREATE_DISABLE"),
-    ...[...SERVER_VARIABLES, ...imageVariables].map((name) => createOptionSource(name, env[name])),
+    ...[...SERVER_VARIABLES, ...imageVariables].flatMap((name) =>
+      splitByOrigin(env[name], (arg) => optionsFiles.findOrigin(arg) ?? name),
+    ),
     { origin: definesOrigin, args: defines },
   ].map((source: JvmOptionSource) => expandSourceArgumentFiles(source, notices));
-  warnAboutIgnoredVariables(env, sources, notices);
-  return sources.map((source) =>
-    isNodeHeapSizeSet(env) ? { ...source, args: source.args.filter((arg) => !isMemoryOption(arg)) } : source,
-  );
+  warnAboutIgnoredVariables(env, [...SERVER_VARIABLES, ...imageVariables], sources, notices);
+  if (input.isReadOnly !== true) rejectMalformedOptions(sources);
+  const isRetained = (arg: string): boolean => !isNodeHeapSizeSet(env) || !isMemoryOption(arg);
+  return {
+    sources: sources.map((source) => ({ ...source, args: source.args.filter(isRetained) })),
+    optionsFiles,
+  };
+}
+
+/** Throws if a security property is not at the start of its own `-D` option, so that it would be ignored. */
+function rejectMalformedOptions(sources: readonly JvmOptionSource[]): void {
+  for (const { origin, args } of sources)
+    for (const arg of args)
+      for (const [, property] of arg.matchAll(
+        /(?<!^-D)(?:^|(?<=\W[Dd]?|^[Dd]))((?:zookeeper|java)\.[\w.-]{1,200})=/g,
+      ))
+        if (isServerProperty(property) && isSecuritySetting(property))
+          throw new ZabraError(
+            `${origin}: the option that sets ${property} is malformed, so it would be ignored`,
+            `write it as -D${property}=<value>, with a space before it and only plain quotes around it`,
+          );
 }
 
 /**
- * Expands `@file` arguments. An unreadable file aborts startup, or only causes a warning if the source is
- * shared with other Java programs.
+ * Expands `@file` arguments. An unreadable file aborts startup. A missing file only causes a warning if the
+ * source is shared with other Java programs.
  */
 function expandSourceArgumentFiles(source: JvmOptionSource, notices: ConfigNotices): JvmOptionSource {
   const args = expandArgumentFiles(source.args, (file) => {
@@ -97,7 +107,7 @@ function expandSourceArgumentFiles(source: JvmOptionSource, notices: ConfigNotic
     } catch (error) {
       if (!(error instanceof ZabraError)) throw error;
       const prefixedError = error.withPrefix(`${source.origin}: the argument file ${file} `);
-      if (source.isShared !== true) throw prefixedError;
+      if (source.isShared !== true || isPresent(file)) throw prefixedError;
       notices.warn(prefixedError.message);
       return "";
     }
@@ -138,74 +148,31 @@ function getHeapSources(value: string | undefined, origin: string): JvmOptionSou
   return [{ origin, args: [/^\d+$/.test(size) && size === value.trim() ? `-Xmx${size}m` : `-Xmx${size}`] }];
 }
 
-/**
- * Reads the JVM options that a shell script sets. Variables such as `$JVMFLAGS` are not expanded from the
- * environment, because those options are collected separately.
- */
-function readShellFileSources(file: string, env: Environment, notices: ConfigNotices): JvmOptionSource[] {
-  const text = readShellFile(file, notices);
-  if (text === null) return [];
-  const optionVariables = new Set([...JVM_VARIABLES, ...SERVER_VARIABLES]);
-  const { variables, skippedCommands } = readFileAssignments(file, text, (name) =>
-    optionVariables.has(name) ? undefined : (env[name] ?? (name === "ZOOCFGDIR" ? dirname(file) : undefined)),
-  );
-  if (skippedCommands.length > 0) {
-    const lines = skippedCommands.map(({ line, text: command }) => `line ${line}: ${command}`).join("; ");
-    notices.warn(
-      `${file}: Zabra does not run this file in a shell, so only plain assignments are applied`,
-      `skipped: ${lines}`,
-    );
-  }
-  const autocreateAssignment = variables.get("ZOO_DATADIR_AUTOCREATE_DISABLE");
-  const heapSources = HEAP_VARIABLES.flatMap((name) => {
-    const heapAssignment = variables.get(name);
-    return getHeapSources(heapAssignment?.value, `${file} line ${heapAssignment?.line}`);
-  });
-  const sources = [...optionVariables].flatMap((name) => {
-    const assignment = variables.get(name);
-    return assignment === undefined
-      ? []
-      : [dropUnevaluatedOptions(`${file} line ${assignment.line}`, assignment, notices)];
-  });
+/** Returns the options in the variables that one options file has set. */
+function getFileSources(
+  variables: ReadonlyMap<string, string>,
+  { findOrigin, findAssignment }: OptionsFiles,
+): JvmOptionSource[] {
+  const autocreate = "ZOO_DATADIR_AUTOCREATE_DISABLE";
   return [
-    ...heapSources,
-    ...getAutocreateSources(autocreateAssignment?.value, `${file} line ${autocreateAssignment?.line}`),
-    ...sources,
+    ...HEAP_VARIABLES.flatMap((name) => getHeapSources(variables.get(name), findAssignment(name))),
+    ...getAutocreateSources(variables.get(autocreate), findAssignment(autocreate)),
+    ...[...JVM_VARIABLES, ...SERVER_VARIABLES].flatMap((name) =>
+      splitByOrigin(variables.get(name), (arg) => findOrigin(arg) ?? findAssignment(name)),
+    ),
   ];
 }
 
-function readFileAssignments(file: string, ...args: Parameters<typeof readAssignments>): ParsedScript {
-  try {
-    return readAssignments(...args);
-  } catch (error) {
-    throw error instanceof ZabraError ? error.withPrefix(`${file} `) : error;
+/** Splits a variable into one source for each run of options that have the same origin. */
+function splitByOrigin(text: string | undefined, getOrigin: (arg: string) => string): JvmOptionSource[] {
+  const sources: { origin: string; args: string[] }[] = [];
+  for (const arg of splitOptions(text ?? "")) {
+    const origin = getOrigin(arg);
+    const last = sources.at(-1);
+    if (last?.origin === origin) last.args.push(arg);
+    else sources.push({ origin, args: [arg] });
   }
-}
-
-function readShellFile(file: string, notices: ConfigNotices): string | null {
-  try {
-    return readTextFile(file);
-  } catch (error) {
-    if (!(error instanceof ZabraError)) throw error;
-    const isMissing = getErrorCode(error.cause) === "ENOENT";
-    if (!isMissing) notices.warn(`${file}: ${error.message}`, "ignoring the options in this file");
-    return null;
-  }
-}
-
-/** Drops options that only a real shell could evaluate, with a warning. */
-function dropUnevaluatedOptions(
-  origin: string,
-  { value }: Assignment,
-  notices: ConfigNotices,
-): JvmOptionSource {
-  const args = splitOptions(value);
-  for (const arg of args.filter((candidate) => candidate.includes(unevaluatedMarker)))
-    notices.warn(
-      `${origin}: ${restoreOriginalText(arg)} has no effect because only a shell can evaluate it`,
-      "use a literal value",
-    );
-  return { origin, args: args.filter((arg) => !arg.includes(unevaluatedMarker)) };
+  return sources;
 }
 
 /**
@@ -215,10 +182,11 @@ function dropUnevaluatedOptions(
  */
 function warnAboutIgnoredVariables(
   env: Environment,
+  serverVariables: readonly string[],
   sources: readonly JvmOptionSource[],
   notices: ConfigNotices,
 ): void {
-  const usedVariables = new Set(sources.map(({ origin }) => origin));
+  const usedVariables = new Set([...serverVariables, ...sources.map(({ origin }) => origin)]);
   const definedProperties = new Set(sources.flatMap(({ args }) => args.map(parsePropertyName)));
   for (const [variable, text = ""] of Object.entries(env)) {
     if (!/OPT|FLAGS|ARGS/.test(variable) || usedVariables.has(variable) || CLIENT_VARIABLES.has(variable))
@@ -324,13 +292,6 @@ function redactOptionValue(arg: string): string {
   return arg.startsWith("-XX:") ? arg : arg.replace(/=[\s\S]*$/, "=…");
 }
 
-/** Returns true if a ZooKeeper server reads the property with this full name. */
-export function isServerProperty(property: string): boolean {
-  const name = property.replace(/^zookeeper\./, "");
-  const spec = findSettingSpec(name);
-  return spec !== undefined && spec.kind !== "cfg" && getPropertyName(spec, name) === property;
-}
-
 /** Returns true if the JVM option sets a memory size. */
 export function isMemoryOption(arg: string): boolean {
   return /^-X(m[sxn]|ss|X:(Max|Min|Initial)(RAM|Heap))/.test(arg);
@@ -414,7 +375,7 @@ export function parseHeapLimit(
       (parseHeapSize(arg) ?? parseRamPercentage(arg)) === null
     )
       notices.warn(
-        `${origin}: ignoring ${arg}, which is not a valid size`,
+        `${origin}: ignoring ${redactOptionValue(arg)}, which is not a valid size`,
         "for example, use -Xmx1000m for 1000 MB",
       );
   const limit = findLimit(parseHeapSize) ?? findLimit(parseRamPercentage);

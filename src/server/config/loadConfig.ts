@@ -19,6 +19,7 @@ import {
   warnAboutJmxVariables,
 } from "./jvmOptionsAndEnv.ts";
 import { checkJaasUsers } from "./saslAndJaasConfig.ts";
+import { checkSecurityValues } from "./securityValues.ts";
 import { buildServerConfig, type MemoryLimit, type ServerConfig } from "./serverConfig.ts";
 import { readMembership } from "./serverList.ts";
 import {
@@ -55,6 +56,8 @@ export interface LoadedConfig {
   readonly byName: ReadonlyMap<string, SourcedValue>;
   /** System properties by full name, including those that zoo.cfg sets. */
   readonly properties: SystemProperties;
+  /** The variables that java.env and zookeeper-env.sh set. May include secrets. */
+  readonly fileVariables: Readonly<Record<string, string>>;
 }
 
 /**
@@ -76,7 +79,7 @@ export function loadConfig(input: ConfigInput): LoadedConfig {
 function loadWithNotices(input: ConfigInput, notices: ConfigNotices): LoadedConfig {
   const env = input.env ?? {};
   warnAboutJmxVariables(env, notices);
-  const optionSources = collectOptionSources(input, notices);
+  const { sources: optionSources, optionsFiles } = collectOptionSources(input, notices);
   const properties = collectSystemProperties(optionSources, notices);
   const memoryLimit = parseHeapLimit(optionSources, notices);
   const explicitConfig = readExplicitConfig(input);
@@ -92,6 +95,8 @@ function loadWithNotices(input: ConfigInput, notices: ConfigNotices): LoadedConf
   for (const warning of explicitConfig.warnings) notices.warn(...warning);
   reportValueProblems(settings, explicitConfig);
   checkUnknownSettings(settings, input);
+  optionsFiles.checkApplied(settings);
+  if (input.isReadOnly !== true) checkSecurityValues(settings);
   checkSettingSupport(settings);
   // Warn about likely unit mistakes first, because `resolveConfig` may reject such a value with an error that
   // does not mention the unit.
@@ -111,6 +116,7 @@ function loadWithNotices(input: ConfigInput, notices: ConfigNotices): LoadedConf
     origins: new Map([...settings.getEffectiveValues()].map(([name, { origin }]) => [name, origin])),
     byName: settings.byName,
     properties: settings.properties,
+    fileVariables: optionsFiles.variables,
   };
 }
 

@@ -147,7 +147,7 @@ export function checkJaasUsers(settings: Settings, auth: AuthConfig, sasl: SaslC
       );
     return;
   }
-  warnAboutSuspiciousUsers(settings, `section ${section} of ${file}`, entries);
+  checkUsers(settings, file ?? JAAS_FILE_KEY, section, entries);
   if (sasl.users.size > 0 || getDigestPasswords(entries).size > 0) return warnAboutFipsMode(settings);
   if (sasl.superPassword !== undefined) return;
   const similarSection = [...sections.keys()].find((name) => name.toLowerCase() === section.toLowerCase());
@@ -167,14 +167,20 @@ export function checkJaasUsers(settings: Settings, auth: AuthConfig, sasl: SaslC
   );
 }
 
-/** Warns about malformed user options and empty passwords, which often come from unset template variables. */
-function warnAboutSuspiciousUsers(settings: Settings, location: string, entries: readonly JaasEntry[]): void {
-  for (const [user, password] of getDigestPasswords(entries))
-    if (password === "")
-      settings.notices.warn(
-        `${location}: user_${user}="" allows anyone to authenticate as ${user}`,
-        "set a password",
-      );
+/**
+ * Warns about malformed user options. DIFFERS: Rejects an empty password, which often comes from an unset
+ * template variable.
+ */
+function checkUsers(settings: Settings, file: string, section: string, entries: readonly JaasEntry[]): void {
+  const location = `section ${section} of ${file}`;
+  for (const [user, password] of getDigestPasswords(entries)) {
+    if (password !== "") continue;
+    const line = entries.findLast(({ options }) => options.get(`user_${user}`) === "")?.line;
+    throw new ZabraError(
+      `${file} line ${line}: user_${user}="" in section ${section} allows anyone to authenticate as ${user}`,
+      "set a password",
+    );
+  }
   for (const name of entries.flatMap(({ options }) => [...options.keys()])) {
     const [, user] = /^user[-_.](.+)$/i.exec(name) ?? [];
     if (user !== undefined && !name.startsWith("user_"))

@@ -58,7 +58,7 @@ export function checkUnreadValues(settings: Settings): void {
   }
 }
 
-function getExplicitSettings(settings: Settings): ExplicitSetting[] {
+export function getExplicitSettings(settings: Settings): ExplicitSetting[] {
   const explicitSettings: ExplicitSetting[] = [];
   for (const [name, setting] of settings.byName) {
     if (isSettingName(name)) explicitSettings.push({ name, spec: getSettingSpec(name), setting });
@@ -96,10 +96,10 @@ export function reportValueProblems(settings: Settings, { entries }: ExplicitCon
   }
 }
 
-const TRUTHY_PATTERN = /^(true|on|1|y|yes|enabled?)$/i;
+export const TRUTHY_PATTERN = /^(true|on|1|y|yes|enabled?)$/i;
 const FALSY_PATTERN = /^(false|off|0|n|no|disabled?)$/i;
 
-function isBooleanLike(value: string): boolean {
+export function isBooleanLike(value: string): boolean {
   return value === "" || TRUTHY_PATTERN.test(value) || FALSY_PATTERN.test(value);
 }
 
@@ -121,7 +121,6 @@ export function warnAboutIneffectiveValues(settings: Settings): void {
       warn(name, "has no effect", `set ${name}=no to disable it`);
     else if (!isBooleanLike(value)) warn(name, "must be yes or no", 'using "yes", as ZooKeeper does');
   }
-  warnAboutInvalidSuperDigest(settings);
   const whitelistKey = "4lw.commands.whitelist";
   const commands =
     settings
@@ -148,35 +147,6 @@ export function warnAboutIneffectiveValues(settings: Settings): void {
 
 function isFourLetterCommand(text: string): boolean {
   return FOUR_LETTER_COMMANDS.some((command) => command === text);
-}
-
-/**
- * Returns a hash algorithm's output size in bytes. A trailing number in the name, as in SHA3-256, is the size
- * in bits.
- */
-function getHashSizeBytes(algorithm: string): number | undefined {
-  const [, bits] = /(\d{3})$/.exec(algorithm) ?? [];
-  if (bits !== undefined) return Number(bits) / 8;
-  return /^sha-?1?$/i.test(algorithm) ? 20 : /^md[25]$/i.test(algorithm) ? 16 : undefined;
-}
-
-/**
- * Warns if superDigest is not a hash. If it contains a plaintext password, superuser authentication always
- * fails.
- */
-function warnAboutInvalidSuperDigest(settings: Settings): void {
-  const name = "DigestAuthenticationProvider.superDigest";
-  const setting = settings.find(name);
-  const algorithm = settings.getString("DigestAuthenticationProvider.digestAlg");
-  const hashSizeBytes = getHashSizeBytes(algorithm);
-  if (setting === undefined || setting.value === "" || hashSizeBytes === undefined) return;
-  const hash = setting.value.slice(setting.value.indexOf(":") + 1);
-  const isHash = setting.value.includes(":") && Buffer.from(hash, "base64").toString("base64") === hash;
-  if (isHash && Buffer.from(hash, "base64").length === hashSizeBytes) return;
-  settings.notices.warn(
-    `${describeSetting(name, setting)}: invalid digest, so superuser authentication will always fail`,
-    `use <user>:<hash>, where <hash> is the base64-encoded ${algorithm} hash of <user>:<password>`,
-  );
 }
 
 /** Describes a setting that is often specified in the wrong unit. */

@@ -153,3 +153,10 @@ export function isNonServerSetting(name: string): boolean {
 export function getPropertyName(spec: SettingSpec, name: string = spec.name): string {
   return spec.kind === "jvm" ? name : `zookeeper.${name}`;
 }
+
+/** Returns true if a ZooKeeper server reads the property with this full name. */
+export function isServerProperty(property: string): boolean {
+  const name = property.replace(/^zookeeper\./, "");
+  const spec = findSettingSpec(name);
+  return spec !== undefined && spec.kind !== "cfg" && getPropertyName(spec, name) === property;
+}

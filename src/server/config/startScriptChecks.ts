@@ -1,11 +1,12 @@
 import { readFileSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
+import { createFileError, isPresent } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
-import { isServerProperty } from "./jvmOptionsAndEnv.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
+import { optionsFileNames } from "./optionsFiles.ts";
 import type { Environment } from "./settingsStore.ts";
-import { findSettingSpec } from "./settingsTable.ts";
+import { findSettingSpec, isServerProperty } from "./settingsTable.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
 
 /** Matches script lines that cannot pass options to the server: comments, help text and client options. */
@@ -71,8 +72,6 @@ const START_SCRIPT_PATHS = [
   "zkServer.sh.apache",
 ];
 
-/** Files in the configuration directory that Zabra or its scripts read. */
-const ENV_FILES = ["zookeeper-env.sh", "java.env"];
 /** Variables that Zabra reads directly or that apply only to clients. */
 const HANDLED_VARIABLE = /^(SERVER_|CLIENT_)?JVMFLAGS$|^ZOO_DATADIR_AUTOCREATE$/;
 const maxPathLength = 4096;
@@ -89,12 +88,15 @@ interface ScriptProperty {
  * already configured is not reported, even with a different value, because the script may set it
  * conditionally.
  */
-export function checkStartScripts({ config, properties }: LoadedConfig, env: Environment): Notice[] {
+export function checkStartScripts(
+  { config, properties, fileVariables }: LoadedConfig,
+  env: Environment,
+): Notice[] {
   const { file } = config.source;
   if (file === null) return [];
   const directory = resolve(env["ZABRA_SCRIPT_DIR"] ?? join(dirname(file), "..", "bin"));
   const hint = `set the same options in SERVER_JVMFLAGS in ${join(dirname(file), "java.env")}, or remove them from the script`;
-  const scanner = new ScriptScanner(directory, resolve(dirname(file)), env, hint);
+  const scanner = new ScriptScanner(directory, resolve(dirname(file)), { ...env, ...fileVariables }, hint);
   for (const name of START_SCRIPT_PATHS) {
     const script = join(directory, name);
     const hasScriptRun = name.endsWith("zkEnv.sh") && Boolean(env["ZABRA_ZKENV"]);
@@ -130,10 +132,6 @@ class ScriptScanner {
   constructor(scriptDirectory: string, configDirectory: string, env: Environment, hint: string) {
     this.#env = { ZOOCFGDIR: configDirectory, ...env, ZOOBIN: scriptDirectory, ZOOBINDIR: scriptDirectory };
     this.#hint = hint;
-    // Read the environment files only to collect their assignments. Any problems with them were already
-    // reported when the configuration was loaded.
-    for (const name of ENV_FILES) this.#readScript(join(configDirectory, name));
-    this.notices.length = 0;
   }
 
   /** Returns the properties that a script would set if it were executed. */
@@ -146,7 +144,9 @@ class ScriptScanner {
     const clientProperties = parseScript(this.#env["CLIENT_JVMFLAGS"] ?? "").flatMap(
       ({ properties }) => properties,
     );
-    return this.#readScript(script).flatMap(({ assignment, line }) => {
+    return this.#readScript(script).flatMap(({ assignment, files, line }) => {
+      // The shell continues after a file that it cannot read.
+      for (const file of files) this.#readScript(this.#expandPath(file));
       if (assignment === null || HANDLED_VARIABLE.test(assignment.name)) return [];
       return parseScript(this.#env[assignment.name] ?? "")
         .flatMap(({ properties }) => properties)
@@ -173,7 +173,7 @@ class ScriptScanner {
   #scanFile(rawPath: string, origin: string): ScriptProperty[] {
     const path = this.#expandPath(rawPath);
     // Skip the environment files and zkEnv.sh, which are handled separately.
-    const isEnvFile = ENV_FILES.some((name) => path === this.#expandPath(`$ZOOCFGDIR/${name}`));
+    const isEnvFile = optionsFileNames.some((name) => path === this.#expandPath(`$ZOOCFGDIR/${name}`));
     if (isEnvFile || basename(path) === "zkEnv.sh") return [];
     if (isAbsolute(path) && !/[$`*]/.test(path)) return this.scan(resolve(path));
     const reason = `${origin}: cannot check the file referenced on this line for JVM options`;
@@ -210,6 +210,8 @@ class ScriptScanner {
     try {
       if (statSync(script).isFile()) text = readFileSync(script, "latin1");
     } catch (error) {
+      if (isPresent(script))
+        throw createFileError(`${script} may set JVM options, but cannot be read`, error);
       const code = getErrorCode(error);
       if (code !== "ENOENT" && code !== "ENOTDIR")
         this.notices.push(new Notice("warn", `cannot check ${script} for JVM options (${code})`));

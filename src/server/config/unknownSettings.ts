@@ -1,6 +1,7 @@
 import { dirname, join } from "node:path";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
+import { isWildcardHost } from "./hostNames.ts";
 import { isUsedByJaas } from "./saslAndJaasConfig.ts";
 import { nonServerSettings } from "./settings/otherProperties.ts";
 import { Settings, type SourcedValue } from "./settingsStore.ts";
@@ -12,11 +13,16 @@ import {
   isSettingName,
   type SettingName,
 } from "./settingsTable.ts";
-import { findMisspelledSetting, findSimilarName, splitIntoWords } from "./spellingSuggestions.ts";
+import {
+  findMisspelledSetting,
+  findSimilarName,
+  normalizeName,
+  splitIntoWords,
+} from "./spellingSuggestions.ts";
 
 /** Terms that mark a setting as security-related wherever they occur in its name. */
 const SECURITY_TERM_PATTERN =
-  /sasl|kerberos|krb5|jaas|key.?(store|tab)|trust.?store|x509|cipher|ocsp|super.?(user|digest)|authenticat|authoriz|certificate|passw|encrypt|(white|allow|black|deny).?list|(client|enforce).?auth|auth.?provider|skip.?acl|^ssl|^tls/i;
+  /sasl|kerberos|krb5|jaas|key.?(store|tab)|trust.?store|x509|cipher|ocsp|super.?(user|digest)|authenticat|authoriz|certificate|passw|encrypt|(white|allow|black|deny).?list|(client|enforce).?auth|auth.?provider|skip.?acl|port.?unification|open.?to.?anyone|^ssl|^tls/i;
 /** Short terms that match only as whole words, so that `author` and `oracle` are not flagged. */
 const SECURITY_WORD_PATTERN =
   /^(ssl|m?tls|https|auth[nz]?|acls?|secure|security|certs?|crl|fips|audit|permissions?)$/;
@@ -74,7 +80,7 @@ export function getJavaSecurityHint(property: string, value: string): string | u
 
 /**
  * Reports settings that are never read, for example because they are misspelled or set in the wrong place.
- * Throws {@link ZabraError} if any of them is security-related, and warns otherwise.
+ * Throws {@link ZabraError} if any of them is security-related or a listen address, and warns otherwise.
  */
 export function checkUnknownSettings(settings: Settings, input: ConfigInput): void {
   const securityProblems: string[] = [];
@@ -118,8 +124,10 @@ const COMMON_MISNOMERS: ReadonlyMap<string, SettingName> = new Map([
  * for settings of clients, Java or other products, which get a separate warning.
  */
 function isUnsafeToIgnore(settings: Settings, name: string, value: string): boolean {
-  if (value === "" || !isSecuritySetting(name) || getForeignSettingHint(settings, name, value) !== undefined)
-    return false;
+  if (value === "" || getForeignSettingHint(settings, name, value) !== undefined) return false;
+  const addressName = findIntendedAddress(name, value);
+  if (addressName !== undefined) return isAddressLost(settings, addressName, value);
+  if (!isSecuritySetting(name)) return false;
   const intendedName = isSettingName(name)
     ? name
     : (COMMON_MISNOMERS.get(name) ?? findMisspelledSetting(name));
@@ -127,6 +135,23 @@ function isUnsafeToIgnore(settings: Settings, name: string, value: string): bool
   const { zooKeeperDefault, type } = getSettingSpec(intendedName);
   const actualValue = settings.find(intendedName)?.value ?? zooKeeperDefault;
   return actualValue !== (type === "boolean" ? value.toLowerCase() : value);
+}
+
+/** Matches the names that other servers use for a listen address, such as `bind` and `listen.host`. */
+const LISTEN_ADDRESS_PATTERN = /^(client|server)?(port)?(bind|listen)(addr|address|host|ip)?$/;
+
+/** Returns the listen address setting that an unknown name was probably meant to be. */
+function findIntendedAddress(name: string, value: string): SettingName | undefined {
+  const similarName = isSettingName(name) ? name : findSimilarName(name);
+  // A number or a boolean is not an address.
+  if (/^(\d+|true|false)$/i.test(value)) return undefined;
+  if (similarName !== undefined && getSettingSpec(similarName).type === "host") return similarName;
+  return LISTEN_ADDRESS_PATTERN.test(normalizeName(name)) ? "clientPortAddress" : undefined;
+}
+
+/** Returns true if the server would listen on another address than the intended, restricted one. */
+function isAddressLost(settings: Settings, name: SettingName, value: string): boolean {
+  return !isWildcardHost(value) && value !== (settings.find(name)?.value ?? getSettingSpec(name).default);
 }
 
 /** Matches properties that ZooKeeper's start scripts and logging configuration use, and Zabra's log level. */

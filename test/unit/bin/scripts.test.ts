@@ -134,7 +134,7 @@ describe("the ZooKeeper-compatible scripts", function () {
       writeFakeProgram('echo "$JVMFLAGS, $SERVER_JVMFLAGS, $ZABRA_ENV_FILES"');
       writeFileSync(join(dir, "conf", "zookeeper-env.sh"), "JVMFLAGS=-Da=$(echo 1)\n");
       writeFileSync(join(dir, "conf", "java.env"), "[[ a == a ]] && SERVER_JVMFLAGS=-Xmx1g\n");
-      expect(runScript("zkServer.sh start-foreground").stdout).to.equal("-Da=1, -Xmx1g, done\n");
+      expect(runScript("zkServer.sh start-foreground").stdout).to.equal("-Da=1, -Xmx1g, HOME/bin/../conf\n");
     });
   });
 
@@ -167,6 +167,29 @@ describe("the ZooKeeper-compatible scripts", function () {
           `HOME/bin/../conf/zoo.cfg|${saslOption}|-Da|\n`,
         );
       });
+
+    for (const file of ["bin/zkEnv.sh", "conf/environment"])
+      it(`do not start the server if ${file} has a syntax error or is a dangling link`, () => {
+        writeTextFile(file, `if then\nSERVER_JVMFLAGS=${saslOption}`);
+        expect(runScript("zkServer.sh start-foreground")).to.include({ code: 2, stdout: "" });
+        rmSync(join(dir, file));
+        symlinkSync("missing", join(dir, file));
+        expect(runScript("zkServer.sh start-foreground")).to.include({ code: 2, stdout: "" });
+        expect(runScript("zkServer.sh start").stdout).to.include("FAILED TO START");
+      });
+
+    it("pass on options that java.env sets after `set +a`", () => {
+      writeTextFile("conf/java.env", `set +a\nSERVER_JVMFLAGS=${saslOption}`);
+      expect(runScript("zkServer.sh start-foreground").stdout).to.include(saslOption);
+    });
+
+    it("let the server reject a java.env that overwrites a security option from the environment", () => {
+      writeFakeProgram(`exec "${process.execPath}" "${programPath}" --check-config "$1"`);
+      writeTextFile("conf/java.env", "\nJVMFLAGS=-Xmx1g");
+      const { code, stderr } = runScript("zkServer.sh start-foreground", { JVMFLAGS: saslOption });
+      expect(code).to.equal(2);
+      expect(stderr).to.include("HOME/conf/java.env line 2: an assignment overwrites");
+    });
 
     it("honor a custom heap size and ZOOCFGDIR in zkEnv.sh", () => {
       writeTextFile(

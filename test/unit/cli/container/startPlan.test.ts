@@ -973,12 +973,21 @@ describe("the container start plan", () => {
 
     for (const name of ["java.env", "zookeeper-env.sh"])
       it(`applies ${dir}/conf/${name} without a zoo.cfg`, () => {
-        const path = write(`${dir}/conf/${name}`, "JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth=true\n");
-        start({});
+        const flags = "-Dzookeeper.sessionRequireClientSASLAuth=true -Dzookeeper.sasl.user.a=b";
+        const path = write(`${dir}/conf/${name}`, `JVMFLAGS="${flags}"\n`);
+        expect(start({}).config.auth.enforceAuthEnabled).to.equal(true);
         expect(readFileSync(join(root, "conf", name), "utf8")).to.contain(`\n. ${path}\n`);
         write(`/conf/${name}`, "JVMFLAGS=-Xmx1g\n");
         expect(() => start({})).to.throw(/sets security options/);
       });
+
+    it(`does not start if ${dir}/conf/java.env is a dangling link`, function () {
+      skipUnless(this, "symlinks");
+      const path = write(`${dir}/conf/java.env`);
+      rmSync(path);
+      symlinkSync("missing", path);
+      expect(() => start({})).to.throw(/java\.env is a link to a missing file/);
+    });
   }
 
   for (const env of [{}, confluent, officialMember])

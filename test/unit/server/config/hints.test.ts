@@ -137,14 +137,12 @@ describe("a configuration warning", () => {
     const key = "DigestAuthenticationProvider.superDigest";
     const computeHash = (algorithm: string): string =>
       createHash(algorithm).update("super:secret").digest("base64");
-    const [warning, ...otherWarnings] = load(`${key}=super:secret`).warnings;
-    expect(otherWarnings).to.deep.equal([]);
-    expect(warning)
+    expect(getDiagnostics(`${key}=super:secret`))
       .to.match(/<hash> is the base64-encoded SHA1 hash of <user>:<password>$/)
       .and.not.include("secret");
     expect(load(`${key}=super:${computeHash("sha1")}`).warnings).to.deep.equal([]);
     const sha256Setting = "DigestAuthenticationProvider.digestAlg=SHA-256\n";
-    expect(load(`${sha256Setting}${key}=super:${computeHash("sha1")}`).warnings).to.have.length(1);
+    expect(() => load(`${sha256Setting}${key}=super:${computeHash("sha1")}`)).to.throw(/invalid digest/);
     expect(load(`${sha256Setting}${key}=super:${computeHash("sha256")}`).warnings).to.deep.equal([]);
   });
 
@@ -234,10 +232,8 @@ describe("a configuration warning", () => {
       expect(getDiagnostics(text + extraSetting)).to.equal("");
   });
 
-  it("states the effective value if skipACL or forceSync is neither yes nor no", () => {
-    expect(getDiagnostics("skipACL=nope")).to.match(
-      /skipACL=nope must be yes or no; using "no", as ZooKeeper does$/,
-    );
+  it("states the valid values if skipACL or forceSync is neither yes nor no", () => {
+    expect(getDiagnostics("skipACL=nope")).to.match(/skipACL=nope: must be yes or no; set skipACL=no$/);
     expect(getDiagnostics("forceSync=nope")).to.match(/must be yes or no; using "yes", as ZooKeeper does$/);
   });
 

@@ -1,9 +1,10 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { loadCommandConfig } from "../../../../src/cli/config/loadCommandConfig.ts";
 import { runPreflightChecks } from "../../../../src/cli/config/preflightChecks.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
+import { ZabraError } from "../../../../src/util/zabraError.ts";
 import { join, toForwardSlashes } from "../../../harness/portablePaths.ts";
 
 describe("JVM options", () => {
@@ -44,20 +45,6 @@ describe("JVM options", () => {
     const text = `export JVMFLAGS="-Djute.maxbuffer=1 -Dzookeeper.snapCount=5"`;
     const loadResult = load(text, { JVMFLAGS: "-Djute.maxbuffer=2000" });
     expect([getMaxBufferBytes(loadResult), loadResult.config.disk.snapCount]).to.deep.equal([2000, 5]);
-  });
-
-  it("cause a warning if they depend on sourced files or command substitution", () => {
-    const { warnings } = load(
-      `. /etc/default/zk\nexport JVMFLAGS="-Dzookeeper.snapCount=$(nproc --all) -Djute.maxbuffer=900"\nJAVA_HOME=$(x)`,
-    );
-    expect(warnings).to.have.length(2);
-    expect(warnings[0]).to.match(/java\.env: .*skipped: line 1: \. \/etc\/default\/zk$/);
-    expect(warnings[1]).to.match(/java\.env line 2: -Dzookeeper\.snapCount=\$\(nproc --all\) has no effect/);
-  });
-
-  it("cause a warning if java.env cannot be read", () => {
-    mkdirSync(join(dir, "java.env"));
-    expect(load("").warnings.join()).to.match(/java\.env: cannot be read .*ignoring the options/);
   });
 
   for (const name of ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"])
@@ -190,8 +177,8 @@ describe("JVM options", () => {
     });
   });
 
-  it("are not read from java.env if a start script has already sourced that file", () => {
-    const env = { ZABRA_ENV_FILES: "done", JVMFLAGS: "-Djute.maxbuffer=3000" };
+  it("are not applied from java.env if a start script has already sourced that file", () => {
+    const env = { ZABRA_ENV_FILES: dir, JVMFLAGS: "-Djute.maxbuffer=3000" };
     const loadResult = load("if true; then export JVMFLAGS=-Djute.maxbuffer=$(echo 5); fi", env);
     expect([getMaxBufferBytes(loadResult), loadResult.warnings]).to.deep.equal([3000, []]);
   });
@@ -218,6 +205,18 @@ describe("JVM options", () => {
         /ssl\.context\.supplier\.class in JAVA_TOOL_OPTIONS is ignored.*login\.config in JAVA_TOOL_OPTIONS is/,
       );
     });
+
+    for (const option of [
+      "sessionRequireClientSASLAuth=yes",
+      "sessionRequireClientSASLAuth=true",
+      "enforce.auth.enabled=true",
+      "ssl.hostnameVerification=1",
+    ])
+      it(`prevent startup if ${option} would be lost`, async () => {
+        const env = { JAVA_TOOL_OPTIONS: `${invalidOption} -Dzookeeper.${option}` };
+        const result = await loadCommandConfig(createCommand(), env).catch((error: unknown) => error);
+        expect(result).to.be.instanceOf(ZabraError);
+      });
 
     it("are not skipped if an unrelated setting prevents startup", async () => {
       const command = {

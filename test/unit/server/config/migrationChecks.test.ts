@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { expect } from "chai";
@@ -7,6 +7,7 @@ import { parseArgumentFile } from "../../../../src/server/config/jvmOptionsAndEn
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import { checkStartScripts } from "../../../../src/server/config/startScriptChecks.ts";
 import { join } from "../../../harness/portablePaths.ts";
+import { skipUnless } from "../../../harness/platform.ts";
 
 describe("migration checks", () => {
   let directory: string;
@@ -161,7 +162,19 @@ describe("migration checks", () => {
       expect(checkScripts).to.throw(
         /zkEnv\.sh line 2: .* start without -Dzookeeper\.DigestAuthenticationProvider\.superDigest; set/,
       );
-      expect(checkScripts("DigestAuthenticationProvider.superDigest=a:c")).to.equal("");
+      expect(
+        checkScripts("DigestAuthenticationProvider.superDigest=a:lK75jTNcA+U9vtVEw5vB51mj/w4="),
+      ).to.equal("");
+    });
+
+    it("prevents startup if the script or a file that it sources is a dangling link", function () {
+      skipUnless(this, "symlinks");
+      const zkEnv = writeTextFile("bin/zkEnv.sh", '. "$ZOOBINDIR/security.sh"');
+      symlinkSync("missing", join(directory, "bin/security.sh"));
+      for (const env of [{}, { ZABRA_ZKENV: zkEnv }])
+        expect(() => checkStartScripts(load(""), env)).to.throw(
+          /security\.sh may set JVM options, but cannot/,
+        );
     });
 
     it("causes a warning if it is not security-related", () => {
@@ -234,6 +247,6 @@ describe("migration checks", () => {
     );
     const { config, warnings } = load("");
     expect(config.tree.enforceQuota).to.equal(true);
-    expect(warnings.join()).to.include("skipped: line 2").and.not.include("hunter2");
+    expect(warnings.join()).to.include("line 2: this command failed").and.not.include("hunter2");
   });
 });

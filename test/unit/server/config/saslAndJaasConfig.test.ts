@@ -78,12 +78,19 @@ describe("the server's JAAS file", () => {
     expect(sasl?.handleToken(null, new Uint8Array(0)).state).not.to.equal(null);
   });
 
-  it("causes a warning for an empty password and for a misspelled user entry", () => {
-    writeFileSync(jaasPath, 'Server { x.Digest required user_a="" User_b="c" username="d" useKeyTab="e"; };');
+  it("prevents startup if a password is empty", () => {
+    writeFileSync(jaasPath, '\nServer { x.Digest required user_a=""; };');
+    expect(() => load(jaasPath)).to.throw(/line 2: user_a="" .* authenticate as a; set a password$/);
+  });
+
+  it("causes a warning for a misspelled user entry", () => {
+    writeFileSync(
+      jaasPath,
+      'Server { x.Digest required user_a="a" User_b="c" username="d" useKeyTab="e"; };',
+    );
     const { warnings } = load(jaasPath);
-    expect(warnings).to.have.length(2);
-    expect(warnings[0]).to.match(/user_a="" allows anyone to authenticate as a; set a password$/);
-    expect(warnings[1]).to.match(/User_b does not define a user; use user_b="<password>"$/);
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.match(/User_b does not define a user; use user_b="<password>"$/);
   });
 
   const noUserCases: [string, string | null, RegExp][] = [

@@ -168,7 +168,7 @@ class ProcessTest extends Clients {
     ByteArrayOutputStream output = captureStandardError();
     setProperty("zookeeper.audit.enable", "true");
     setProperty("zookeeper.fips-mode", "true");
-    useJaasFile(directory, "Server { " + DigestLoginModule.class.getName() + " required user_once=\"\"; };");
+    useJaasFile(directory, "Server { " + DigestLoginModule.class.getName() + " required user_a=b User_once=c; };");
     for (int i = 0; i < 2; i++) new TestingServer().close();
     for (String text : List.of("warn: audit.enable", "fips-mode in the system properties", "user_once")) {
       assertEquals(1, output.toString().lines().filter(line -> line.contains(text)).count(), output.toString());
