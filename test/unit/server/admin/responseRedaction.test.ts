@@ -30,7 +30,7 @@ describe("secret redaction in AdminServer responses", () => {
   it("keeps secrets out of every response from a running server", async () => {
     const server = await AdminTestServer.start([
       "ssl.keyStore.password=planted",
-      "DigestAuthenticationProvider.superDigest=super:planted",
+      "DigestAuthenticationProvider.superDigest=planted:lK75jTNcA+U9vtVEw5vB51mj/w4=",
       "sasl.user.alice=planted",
       "snapCount=77777",
     ]);
