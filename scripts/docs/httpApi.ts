@@ -146,7 +146,8 @@ ${formatTable(
 
 The identity must be the superuser, or have all permissions in the ACL of \`/\`. If the ACL grants them only through
 \`world:anyone\` or an \`ip\` entry, the request must also come from the server's own machine, unless you set
-\`admin.openToAnyone=true\`. See [Securing](../securing.md) for details.
+\`admin.openToAnyone=true\`. For \`snapshot\` and \`restore\`, the ACLs of all other znodes must admit the identity too.
+See [Privileged commands](security.md#privileged-commands) for details.
 
 ${formatTable(
   ["Status", "Meaning"],

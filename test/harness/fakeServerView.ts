@@ -90,6 +90,10 @@ export function createFakeServerView(overrides: Partial<ServerView> = {}): Serve
         elementCount: 1,
       },
     }),
+    withIdentities() {
+      return this;
+    },
+    canSeeNamespaces: true,
     getEphemeralsBySession: () => new Map([[recordedSessionId, ["/rec/s0/eph"]]]),
     getWatches: () => ({
       sessionsByPath: new Map([

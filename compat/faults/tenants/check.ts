@@ -9,6 +9,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { createCertificate } from "../../../test/harness/certificates.ts";
+import { sendHttpRequest } from "../../../test/harness/httpClient.ts";
 import { poll } from "../../../test/harness/poll.ts";
 import { RawClient, requests } from "../../../test/harness/rawClient.ts";
 import { fail, finishAndExit, pass } from "../../../test/harness/results.ts";
@@ -239,12 +240,38 @@ async function checkFinalValues(): Promise<string> {
   return "every member has the latest value of every znode";
 }
 
+/** One member has rebuilt its tree from disk by now. test/console/callerIdentity.test.ts has more callers. */
+async function checkOperatorInterfaces(): Promise<string> {
+  for (const { sid, adminPort } of members)
+    for (const { name, credentials, certificate } of Object.values<Tenant>(tenants)) {
+      const authorization = certificate ? "x509" : credentials === undefined ? "ip" : `digest ${credentials}`;
+      const tls = certificate && { isTls: true, ca: ca.certPem, key: certificate.pem, cert: certificate.pem };
+      for (const [command, method] of [
+        ["snapshot", "GET"],
+        ["restore", "POST"],
+      ]) {
+        const options = { ...tls, method, headers: { authorization } };
+        const { status, body } = await sendHttpRequest(adminPort, `/commands/${command}`, options);
+        const request = `${command} by ${name} on server ${sid}`;
+        assert.equal(status, 403, request);
+        assert.match(body, /the ACL of at least one znode/, request);
+      }
+    }
+  return "no tenant can download or replace all data through any member";
+}
+
 try {
   await ensemble.start();
   setInterval(abortIfCrashed, 100);
   await createZnodes();
   const isolationSteps = [checkEqualSizedWrites, checkConcurrentTenants];
-  for (const step of [...isolationSteps, checkLeaderKill, ...isolationSteps, checkFinalValues])
+  for (const step of [
+    ...isolationSteps,
+    checkLeaderKill,
+    ...isolationSteps,
+    checkFinalValues,
+    checkOperatorInterfaces,
+  ])
     await runStep(step);
 } catch (error) {
   abortIfCrashed();

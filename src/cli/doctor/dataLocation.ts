@@ -27,11 +27,22 @@ function formatGenericBackupCommand(credentials = "ip:"): string {
  */
 export function formatBackupCommand(config: ServerConfig, knownCredentials?: string): string {
   const { admin, auth } = config;
-  if (admin !== null && admin.snapshotEnabled && admin.commandUrl !== "" && admin.address.port !== 0) {
+  // If clients must authenticate, the AdminServer rejects `--auth ip:`.
+  const canAuthenticate =
+    knownCredentials !== undefined ||
+    auth.superDigest !== undefined ||
+    !auth.enforceAuthEnabled ||
+    admin?.openToAnyone === true;
+  if (
+    canAuthenticate &&
+    admin !== null &&
+    admin.snapshotEnabled &&
+    admin.commandUrl !== "" &&
+    admin.address.port !== 0
+  ) {
     const tls = admin.tls?.allowsPlaintext === false ? admin.tls.settings : null;
     const path = admin.commandUrl === "/commands" ? "" : admin.commandUrl;
-    // If no superuser is configured, suggest IP authentication, which works if the root ACL grants access to
-    // this host.
+    // If no superuser is configured, suggest IP authentication, which works if every ACL admits this host.
     const credentials =
       knownCredentials ?? (auth.superDigest === undefined ? "ip:" : "digest:super:<password>");
     const address = `${tls === null ? "http" : "https"}://${formatListenAddress(admin.address)}${path}`;

@@ -310,8 +310,9 @@ async function describeErrorResponse(response: IncomingMessage): Promise<string>
     return `did not return a snapshot${errorMessage === undefined ? "; expected the AdminServer of ZooKeeper 3.9 or Zabra" : `: ${errorMessage}`}`;
   const hint =
     status === 401 || status === 403
-      ? "; authenticate as a superuser with --auth digest:super:<password>, or, if the root ACL is open, " +
-        "run this command on the server's host with --auth ip:"
+      ? "; authenticate as a superuser with --auth digest:super:<password>, or, if no ACL or required " +
+        "authentication protects the data, run this command on the server's host with --auth ip:. Without a " +
+        "superuser, zabra backup --from <dataDir> reads the server's files"
       : "";
   return `rejected the request with status ${status}${errorMessage === undefined ? "" : `: ${errorMessage}`}${hint}`;
 }

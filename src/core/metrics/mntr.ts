@@ -22,11 +22,12 @@ export function* dumpMonitor(view: ServerView, writer: MetricWriter): Generator<
   yield* readGauges(view, ({ name, options }, value) =>
     options.isDouble === true ? writer.writeDouble(name, value) : writer.writeInteger(name, value),
   );
-  for (const quotas of view.getQuotaGauges()) {
+  const { canSeeNamespaces } = view;
+  for (const quotas of canSeeNamespaces ? view.getQuotaGauges() : []) {
     if (quotas === undefined) yield undefined;
     else yield* dumpQuotaGauges(quotas, writer);
   }
-  yield* view.metrics.dumpInSteps(writer);
+  yield* view.metrics.dumpInSteps(writer, canSeeNamespaces);
 }
 
 /** Returns a gauge's value, or nothing if the server's role does not have the gauge. */

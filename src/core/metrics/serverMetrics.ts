@@ -209,16 +209,17 @@ export class ServerMetrics {
 
   /** Writes every value, in the order in which `mntr` prints them after the gauges. */
   dump(writer: MetricWriter): void {
-    Array.from(this.dumpInSteps(writer));
+    Array.from(this.dumpInSteps(writer, true));
   }
 
   /**
    * Like `dump`, but yields periodically to avoid blocking the event loop. There may be 100,000 namespaces,
    * and each percentile metric sorts thousands of values.
    */
-  *dumpInSteps(writer: MetricWriter): Generator<undefined> {
+  *dumpInSteps(writer: MetricWriter, canSeeNamespaces: boolean): Generator<undefined> {
     let count = 0;
-    for (const { metric } of this.collect()) {
+    for (const { metric, name } of this.collect()) {
+      if (!canSeeNamespaces && isKeyedByNamespace(name)) continue;
       for (const childMetric of metric instanceof MetricSet ? metric.iterateInOrder() : [metric]) {
         childMetric?.dump(writer);
         if (
@@ -230,6 +231,11 @@ export class ServerMetrics {
       }
     }
   }
+}
+
+/** Returns whether the keys of a metric are the names of top-level znodes. */
+export function isKeyedByNamespace(metricName: string): boolean {
+  return metricName.endsWith("_per_namespace");
 }
 
 /** Event counts since the metrics were last read. They provide the sample counts for `getConstantMetrics`. */

@@ -1,6 +1,7 @@
 import { PeerState } from "../../../protocol/records/election.ts";
 import type { ReadonlyMapLike } from "../../util/largeCollections.ts";
 import type { Steps } from "../../util/yieldPoints.ts";
+import type { AuthId } from "../auth/authId.ts";
 import type { ClientAddress, QuorumServer } from "../zab/quorum/quorumServer.ts";
 import type { ZxidDigest } from "./digestLog.ts";
 import type { ServerMetrics } from "./serverMetrics.ts";
@@ -264,6 +265,11 @@ export interface ServerView {
   getConnections(): Iterable<ConnectionView>;
   getConnectionsByExpiry(): ExpiryView<Pick<ConnectionView, "remoteAddress" | "remotePort" | "sessionId">>;
   getSessions(): SessionsView;
+  /** Returns the view of a caller with these identities. The initial view is that of an anonymous caller. */
+  withIdentities(ids: readonly AuthId[]): ServerView;
+  /** Whether the caller may see the names of top-level znodes, which are the keys of some metrics. */
+  readonly canSeeNamespaces: boolean;
+  /** Like `getWatches`, omits the paths that the caller may not see. */
   getEphemeralsBySession(): EphemeralsView;
   getWatches(): WatchesView;
   getWatchCounts(): WatchCounts;

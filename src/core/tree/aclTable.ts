@@ -36,6 +36,16 @@ export class AclTable {
     return this.#entryById.size;
   }
 
+  /** Returns whether `predicate` holds for every ACL that has more references than `ignoredCountById` lists. */
+  isEvery(
+    predicate: (acl: readonly ACL[]) => boolean,
+    ignoredCountById: ReadonlyMap<number, number>,
+  ): boolean {
+    for (const { id, acl, refCount } of this.#entryById.values())
+      if (refCount > (ignoredCountById.get(id) ?? 0) && !predicate(acl)) return false;
+    return true;
+  }
+
   hasDigestId(id: string): boolean {
     if (this.#digestIdCounts === null) {
       this.#digestIdCounts = new LargeMap();

@@ -559,6 +559,21 @@ export class DataTree extends TreeReader {
     return this.acls.hasDigestId(id);
   }
 
+  /**
+   * Returns whether `predicate` holds for the ACL of every znode outside /zookeeper. It must hold for the open
+   * ACL. Takes time for each distinct ACL and each znode in /zookeeper, but not for other znodes.
+   */
+  isEveryUserAcl(predicate: (acl: readonly ACL[]) => boolean): boolean {
+    const systemCountById = new Map<number, number>();
+    const systemRoot = this.nodes.find("/zookeeper");
+    if (systemRoot !== noNode)
+      this.nodes.forEachInSubtree(systemRoot, (slot) => {
+        const id = this.nodes.aclId.get(slot);
+        systemCountById.set(id, (systemCountById.get(id) ?? 0) + 1);
+      });
+    return this.acls.isEvery(predicate, systemCountById);
+  }
+
   // ---- mutations
 
   /**

@@ -227,6 +227,15 @@ export class NodeTable {
     return count;
   }
 
+  /** Visits a znode and all its descendants, in arbitrary order. */
+  forEachInSubtree(root: NodeRef, visit: (slot: NodeRef) => void): void {
+    const stack = [root];
+    for (let current = stack.pop(); current !== undefined; current = stack.pop()) {
+      visit(current);
+      this.#children.get(current)?.forEach((child) => void stack.push(child));
+    }
+  }
+
   /** Appends the child names as a jute vector. Returns their total length in UTF-16 code units. */
   writeChildren(slot: NodeRef, writer: JuteWriter): number {
     const children = this.#children.get(slot);

@@ -13,6 +13,7 @@ import {
   type Principal,
   type Rejection,
 } from "./commands/commandDefinition.ts";
+import { DataAccess, type DataOperation } from "./dataAccess.ts";
 import { identifyCaller, type Caller } from "./forwardedHeaders.ts";
 import {
   isCrossSiteRequest,
@@ -34,6 +35,16 @@ export interface AccessDecision {
   /** The reason for rejecting the command, or null if the command may run. */
   readonly rejection: Rejection | null;
 }
+
+/** What a request must satisfy in addition to the ACL of `/`. */
+interface Requirements {
+  /** Applies unless the client is a named user. */
+  readonly originRejection: Rejection | null;
+  readonly operation?: DataOperation | undefined;
+  readonly hasOptionalAuth?: boolean;
+}
+
+const noRequirements: Requirements = { originRejection: null };
 
 /**
  * Authorizes AdminServer commands. DIFFERS: ZooKeeper does not check where a request comes from. With an open
@@ -73,12 +84,11 @@ export class AccessGuard {
     if (!requiresAuth && !hasOptionalAuth && originRejection === null)
       return { caller, principal: null, rejection: null };
     const { request, certificates } = exchange;
-    const result = await this.#authenticate(
-      request.headers.authorization,
-      certificates,
-      caller,
+    const result = await this.#authenticate(request.headers.authorization, certificates, caller, {
       originRejection,
-    );
+      operation: "dataOperation" in command ? command.dataOperation : undefined,
+      hasOptionalAuth,
+    });
     if (!("status" in result)) return { caller, principal: result, rejection: null };
     return {
       caller,
@@ -97,7 +107,7 @@ export class AccessGuard {
     caller: Caller,
     certificates: PeerCertificates | undefined,
   ): Promise<Rejection | null> {
-    const result = await this.#authenticate(authorization, certificates, caller, null);
+    const result = await this.#authenticate(authorization, certificates, caller, noRequirements);
     return "status" in result ? result : null;
   }
 
@@ -108,7 +118,7 @@ export class AccessGuard {
   isAuthorized(authorization: string, caller: Caller, certificateIds: readonly AuthId[]): boolean {
     const credentials = parseCredentials(authorization);
     const identities = credentials?.scheme === "x509" ? certificateIds : [];
-    return !("status" in this.#evaluateCredentials(credentials, identities, caller, null));
+    return !("status" in this.#evaluateCredentials(credentials, identities, caller, noRequirements));
   }
 
   /**
@@ -140,7 +150,7 @@ export class AccessGuard {
     authorization: string | undefined,
     certificates: PeerCertificates | undefined,
     caller: Caller,
-    originRejection: Rejection | null,
+    requirements: Requirements,
   ): Promise<Principal | Rejection> {
     const { clock } = this.#context;
     const credentials = authorization === undefined ? undefined : parseCredentials(authorization);
@@ -151,7 +161,7 @@ export class AccessGuard {
         caller.address,
       );
       if (error !== undefined) return { status: 401, error: `Not authenticated: ${error}` };
-      const result = this.#evaluateCredentials(credentials, identities, caller, originRejection);
+      const result = this.#evaluateCredentials(credentials, identities, caller, requirements);
       // A header that this server cannot parse may be meant for a proxy, so it is not logged as a failure.
       if ("status" in result && credentials !== undefined && credentials !== null)
         this.#failureLog.add(callerName);
@@ -160,14 +170,15 @@ export class AccessGuard {
     const canProceed = await this.#throttle.waitForAttempt(callerName, clock.monotonicMs);
     clock.update();
     const result = canProceed
-      ? this.#evaluateCredentials(credentials, [], caller, originRejection)
+      ? this.#evaluateCredentials(credentials, [], caller, requirements)
       : tooManyFailuresRejection;
     const isRejected = "status" in result;
     if (isRejected || result.hasWrongSuperPassword) this.#failureLog.add(callerName);
-    // Only rejected attempts count toward throttling. With an open ACL, a wrong password is accepted, so the
-    // response reveals nothing about the real password.
-    if (canProceed && isRejected) this.#throttle.recordFailure(callerName, clock.monotonicMs);
-    if (!isRejected && result.grantedTo === "user") this.#throttle.recordSuccess(callerName);
+    // An open ACL accepts a wrong password. That attempt counts toward throttling only if the response can
+    // differ from that for the real password.
+    const isFailure = isRejected || (result.hasWrongSuperPassword && requirements.hasOptionalAuth === true);
+    if (canProceed && isFailure) this.#throttle.recordFailure(callerName, clock.monotonicMs);
+    if (!isFailure && result.isNamedUser) this.#throttle.recordSuccess(callerName);
     return result;
   }
 
@@ -175,21 +186,24 @@ export class AccessGuard {
   #evaluateCredentials(
     credentials: Credentials | null | undefined,
     identities: readonly AuthId[],
-    { address, isLocal, isLoopbackConnection }: Caller,
-    originRejection: Rejection | null,
+    caller: Caller,
+    { originRejection, operation }: Requirements,
   ): Principal | Rejection {
     const { config, stateMachines, unlistedObserver } = this.#context;
     // An election may have started while the request was delayed by the throttle.
     if (stateMachines.core === null) return { status: 503, error: notServingMessage };
-    const result = authenticateRequest(credentials, address, identities, stateMachines.core);
-    if (!("status" in result) && result.grantedTo === "user") return result;
-    if (unlistedObserver !== undefined)
+    const result = authenticateRequest(credentials, caller, identities, stateMachines.core);
+    if (unlistedObserver !== undefined && ("status" in result || !result.isNamedUser))
       return { status: credentials ? 403 : 401, error: unlistedObserver.authErrorMessage };
     if ("status" in result) return result;
-    // As in ZooKeeper, a local proxy may make requests on behalf of addresses listed in the ACL.
-    const isTrustedProxy = result.grantedTo === "address" && isLoopbackConnection;
-    const isAllowed = isLocal || isTrustedProxy || this.#isOpenToAnyone;
-    return isAllowed ? (originRejection ?? result) : createRemoteClientRejection(config.auth);
+    if (!result.isNamedUser) {
+      if (!caller.isLocal && !this.#isOpenToAnyone) return createRemoteClientRejection(config.auth);
+      if (originRejection !== null) return originRejection;
+    }
+    if (operation === undefined) return result;
+    // The ACL of `/` is open by default, so any client can add its own name there.
+    const access = new DataAccess(stateMachines.core, config, result.ids);
+    return access.canPerform(operation) ? result : createDataRejection(access, operation, config.auth);
   }
 
   /** Returns a rejection if the request may be a CSRF or DNS rebinding attack, or null otherwise. */
@@ -239,16 +253,16 @@ export function parseCredentials(authorization: string): Credentials | null {
  * @param credentials Undefined if the request has no Authorization header.
  * @param identities Identities derived from the client certificate.
  */
-export function authenticateRequest(
+function authenticateRequest(
   credentials: Credentials | null | undefined,
-  remoteAddress: string,
+  { address, clientAddress }: Caller,
   identities: readonly AuthId[],
   { options: { access }, tree }: ZooKeeperServer,
 ): Principal | Rejection {
   if (credentials === undefined) return { status: 401, error: "Auth info is missing for the command" };
   if (credentials === null) return notAuthenticatedRejection;
   const { scheme, data } = credentials;
-  const result = access.authenticate(scheme, data, { remoteAddress, authIds: identities });
+  const result = access.authenticate(scheme, data, { remoteAddress: address, authIds: identities });
   if (!result.ok)
     return scheme === "x509" && identities.length === 0 ? noCertificateRejection : notAuthenticatedRejection;
   // A certificate can also identify the client as the superuser.
@@ -263,11 +277,8 @@ export function authenticateRequest(
   return {
     scheme,
     user: schemeId === undefined || isSecret ? null : access.getUserName(schemeId),
-    grantedTo: !access.isExplicitlyAllowed(acl, Perms.ALL, ids)
-      ? "everybody"
-      : scheme === "ip"
-        ? "address"
-        : "user",
+    ids: [...ids.filter((id) => id.scheme !== "ip"), { scheme: "ip", id: clientAddress }],
+    isNamedUser: scheme !== "ip" && access.isExplicitlyAllowed(acl, Perms.ALL, ids),
     hasWrongSuperPassword: result.isWrongSuperPassword === true,
   };
 }
@@ -296,7 +307,26 @@ export function createHostRejection(host: string): Rejection {
 }
 
 /** Builds the rejection for a remote client that is authorized only by an open ACL or by its IP address. */
-export function createRemoteClientRejection({ superDigest, digestAlg }: AuthConfig): Rejection {
+function createRemoteClientRejection(auth: AuthConfig): Rejection {
+  return createSuperuserRejection(
+    "remote clients can run this command only as the superuser or as a named user that has all permissions in the ACL of /",
+    auth,
+  );
+}
+
+/** Builds the rejection for a client that may not download or replace all data. It names no znode. */
+function createDataRejection(
+  { isAdmitted }: DataAccess,
+  operation: DataOperation,
+  auth: AuthConfig,
+): Rejection {
+  const cause = isAdmitted
+    ? "the ACL of at least one znode restricts this client"
+    : "the client port requires authentication that this request lacks";
+  return createSuperuserRejection(`this command would ${operation} all data, but ${cause}`, auth);
+}
+
+function createSuperuserRejection(reason: string, { superDigest, digestAlg }: AuthConfig): Rejection {
   const authHint = "authenticate as the superuser with the header Authorization: digest <user>:<password>";
   const hashHint =
     digestAlg === "SHA1"
@@ -306,9 +336,6 @@ export function createRemoteClientRejection({ superDigest, digestAlg }: AuthConf
   const hint = superDigest === undefined ? `set ${settingHint} and ${authHint}` : authHint;
   return {
     status: 403,
-    error:
-      "Not authorized: remote clients can run this command only as the superuser or as a named user " +
-      `that has all permissions in the ACL of /; ${hint}, or set admin.openToAnyone=true to allow all ` +
-      "clients",
+    error: `Not authorized: ${reason}; ${hint}, or set admin.openToAnyone=true to allow all clients`,
   };
 }

@@ -134,7 +134,8 @@ async function runCommand(
   if (!isReady()) return sendError(notServingStatus, notServingMessage);
   const request = { ...exchange, ...decision };
   const logCompletion = createCompletionLogger(command.names[0], request);
-  const result = await executeCommand(command, getServingView(context), request);
+  const view = getServingView(context)?.withIdentities(decision.principal?.ids ?? []) ?? null;
+  const result = await executeCommand(command, view, request);
   logCompletion(result === null);
   if (result !== null) await sendJson(response, addCommonFields(result, command.names[0], false));
 }

@@ -12,7 +12,8 @@ const unknownAddress = "0.0.0.0";
 export interface Caller {
   /**
    * The address that `Authorization: ip` presents to an AdminServer command. As in ZooKeeper, it is the
-   * proxy's address without `useXForwardedFor`, and can come from a forged header with it.
+   * proxy's address without `useXForwardedFor`, and can come from a forged header with it. It therefore
+   * authorizes a remote client only with `admin.openToAnyone`.
    */
   readonly address: string;
   /**

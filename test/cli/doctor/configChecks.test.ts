@@ -286,9 +286,11 @@ describe("zabra doctor", function () {
       "zabra backup backups --from https://127.0.0.1:8090 --auth ip: --tls -Dzookeeper.ssl.hostnameVerification=false " +
         "'-Dzookeeper.ssl.trustStore.location=/my ca.pem' -Dzookeeper.ssl.keyStore.location=/own.pem",
     );
-    expect(getBackupCommand("admin.snapshot.enabled=false")).to.equal(
-      "zabra export --server 127.0.0.1:2182 --output znodes.jsonl",
-    );
+    const enforcedAuth = ["enforce.auth.enabled=true", "enforce.auth.schemes=digest"];
+    for (const lines of [["admin.snapshot.enabled=false"], enforcedAuth])
+      expect(getBackupCommand(...lines)).to.equal(
+        "zabra export --server 127.0.0.1:2182 --output znodes.jsonl",
+      );
   });
 
   it("exits with code 2 on a usage error", async () => {

@@ -306,7 +306,10 @@ await check("serves clients if the AdminServer is disabled or its port is in use
 });
 
 await check("uses the last X-Forwarded-For address with usexforwardedfor", async () => {
-  writeServerConfig("proxy", `${formatMonitoring(ports)}IPAuthenticationProvider.usexforwardedfor=true\n`);
+  writeServerConfig(
+    "proxy",
+    `${formatMonitoring(ports)}IPAuthenticationProvider.usexforwardedfor=true\nadmin.openToAnyone=true\n`,
+  );
   const server = await serveMonitored(`${workDir}/proxy`, ports);
   await (await WireClient.connect(server.port)).setAcl("/", [{ perms: 31, scheme: "ip", id: "10.0.0.7" }]);
   const statuses = ["10.0.0.7", "10.0.0.8, 10.0.0.7", "10.0.0.7, 10.0.0.8"].map(

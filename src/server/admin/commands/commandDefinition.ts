@@ -1,7 +1,9 @@
 import type { ServerResponse } from "node:http";
+import type { AuthId } from "../../../core/auth/authId.ts";
 import type { ServerView } from "../../../core/metrics/serverView.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import type { Steps } from "../../../util/yieldPoints.ts";
+import type { DataOperation } from "../dataAccess.ts";
 import type { Caller } from "../forwardedHeaders.ts";
 import type { AdminContext } from "../http/context.ts";
 import type { HttpExchange } from "../http/router.ts";
@@ -18,11 +20,10 @@ export interface Principal {
   readonly scheme: string;
   /** User name for logs, or null if the client did not provide one. */
   readonly user: string | null;
-  /**
-   * Who is granted all permissions by the ACL of `/`: this user, the client's IP address, or everyone. The
-   * superuser bypasses the ACL and counts as `user`.
-   */
-  readonly grantedTo: "user" | "address" | "everybody";
+  /** The identities that a session with the same credentials and address would have. */
+  readonly ids: readonly AuthId[];
+  /** Whether the client is the superuser, or the ACL of `/` grants all permissions to its user by name. */
+  readonly isNamedUser: boolean;
   /** Whether the credentials contain the superuser's name with a wrong password. */
   readonly hasWrongSuperPassword: boolean;
 }
@@ -94,7 +95,9 @@ interface CommandBase {
 export interface ServingCommand extends CommandBase {
   /** Whether the client must authenticate as an identity that has all permissions in the ACL of `/`. */
   readonly requiresAuth?: true;
-  /** Whether the response includes more detail for a client that has all permissions on `/`. */
+  /** What the command does with all data. In addition to `requiresAuth`, every ACL must permit that. */
+  readonly dataOperation?: DataOperation;
+  /** Whether the response includes the paths that an authenticated client may see. */
   readonly hasOptionalAuth?: true;
   runWhenServing(view: ServerView, request: CommandRequest): CommandResult | Promise<CommandResult>;
 }

@@ -36,12 +36,14 @@ export const clientCommands: readonly Command[] = [
   },
   {
     names: ["dump"],
-    description: "Lists the sessions and their ephemeral znodes.",
+    description:
+      "Lists the sessions and their ephemeral znodes, without [protected paths](security.md#protected-paths).",
     response: {
       description:
         "`expiry_time_to_session_ids`, which is empty on followers and observers, and " +
         "`session_id_to_ephemeral_paths`.",
     },
+    hasOptionalAuth: true,
     runWhenServing: (view) => [
       ["expiry_time_to_session_ids", { fields: iterateExpiryFields(getExpiryBuckets(view)) }],
       ["session_id_to_ephemeral_paths", { fields: iterateEphemeralFields(view.getEphemeralsBySession()) }],
@@ -49,14 +51,16 @@ export const clientCommands: readonly Command[] = [
   },
   {
     names: ["watches", "wchc"],
-    description: "Lists the watches by session.",
+    description: "Lists the watches by session, without [protected paths](security.md#protected-paths).",
     response: { description: "`session_id_to_watched_paths`." },
+    hasOptionalAuth: true,
     runWhenServing: (view) => [["session_id_to_watched_paths", { fields: iteratePathsBySession(view) }]],
   },
   {
     names: ["watches_by_path", "wchp"],
-    description: "Lists the watches by path.",
+    description: "Lists the watches by path, without [protected paths](security.md#protected-paths).",
     response: { description: "`path_to_session_ids`." },
+    hasOptionalAuth: true,
     runWhenServing: (view) => [["path_to_session_ids", { fields: iterateSessionsByPath(view) }]],
   },
   {

@@ -26,6 +26,7 @@ export const snapshotCommands: readonly Command[] = [
         "`admin.rateLimiterIntervalInMS` as microseconds.",
     },
     requiresAuth: true,
+    dataOperation: "download",
     async runWhenServing(view, request) {
       const { context, rateLimiters, response, query } = request;
       const { counters } = view.metrics;
@@ -171,6 +172,7 @@ export const restoreCommand: Command = {
       "`admin.restore.enabled=false`.",
   },
   requiresAuth: true,
+  dataOperation: "replace",
   async runWhenServing({ metrics }, { context, rateLimiters, query, request, response }) {
     const { counters } = metrics;
     const validationError = validateRestoreQuery(query);

@@ -50,6 +50,7 @@ export const statisticsCommands: readonly Command[] = [
     names: ["monitor", "mntr"],
     description: "Returns the [metrics](metrics.md).",
     response: { description: "One field for each `mntr` key, without the `zk_` prefix." },
+    hasOptionalAuth: true,
     runWhenServing: iterateMonitorFields,
   },
   {

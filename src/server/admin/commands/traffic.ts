@@ -1,17 +1,17 @@
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { getHotPaths, getTopClients } from "../../../core/metrics/trafficReport.ts";
-import { findListablePath } from "../../../core/requests/listablePath.ts";
 import type { ZooKeeperServer } from "../../../core/requests/zooKeeperServer.ts";
 import type { SessionHistory } from "../../runtime/sessionHistory.ts";
+import { DataAccess } from "../dataAccess.ts";
 import { toJsonFields } from "../json.ts";
-import type { Command } from "./commandDefinition.ts";
+import { notServingMessage, type Command } from "./commandDefinition.ts";
 
 export const trafficCommands: readonly Command[] = [
   {
     names: ["hot_paths"],
     description:
       "Lists the paths on which this server's clients caused the most load in the last five minutes. " +
-      "Without credentials, a znode that is not publicly listable is attributed to its nearest listable " +
+      "A [protected path](security.md#protected-paths) is attributed to its nearest listable " +
       "ancestor. Size scans, as by `du`, do not count as load. Specific to Zabra.",
     response: {
       description:
@@ -21,9 +21,11 @@ export const trafficCommands: readonly Command[] = [
     hasOptionalAuth: true,
     runWhenServing(view, { principal, context }) {
       const { core } = context.stateMachines;
-      const toVisiblePath =
-        principal !== null || core === null ? undefined : (path: string) => findListablePath(path, core);
-      return toJsonFields(getHotPaths(view, toVisiblePath));
+      if (core === null) return [["error", notServingMessage]];
+      const access = new DataAccess(core, context.config, principal?.ids ?? []);
+      // Only a caller who can download all data sees the names of deleted znodes.
+      if (principal !== null && access.canPerform("download")) return toJsonFields(getHotPaths(view));
+      return toJsonFields(getHotPaths(view, (path) => access.findListablePath(path)));
     },
   },
   {

@@ -3,7 +3,11 @@ import type { LatencyHistogram } from "../../../core/metrics/latencyHistogram.ts
 import type { MetricDefinition } from "../../../core/metrics/metricDefinition.ts";
 import { ensembleMetrics, treeMetrics } from "../../../core/metrics/metricTable.ts";
 import { readGauges } from "../../../core/metrics/mntr.ts";
-import type { ServerMetrics, SingleMetric } from "../../../core/metrics/serverMetrics.ts";
+import {
+  isKeyedByNamespace,
+  type ServerMetrics,
+  type SingleMetric,
+} from "../../../core/metrics/serverMetrics.ts";
 import type { ServerView } from "../../../core/metrics/serverView.ts";
 import { clearInterval, setInterval } from "../../../node/realTime.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
@@ -53,7 +57,7 @@ function* renderGauges(view: ServerView): Generator<string> {
   if (view.mode === "follower" && view.getQuorumGauges()?.syncedObservers === null)
     appendGauge(ensembleMetrics.syncedObservers, 0);
   yield text;
-  for (const quotas of view.getQuotaGauges()) {
+  for (const quotas of view.canSeeNamespaces ? view.getQuotaGauges() : []) {
     if (quotas === undefined) {
       yield "";
       continue;
@@ -76,14 +80,19 @@ function* renderQuotaGauge(
 /**
  * Yields the server's counters and summaries, with pauses (see `Lines`). All roles report the same metrics.
  */
-export function* renderMetrics(metrics: ServerMetrics, naming = namingOf39): Generator<string> {
+function* renderMetrics(
+  metrics: ServerMetrics,
+  canSeeNamespaces: boolean,
+  naming = namingOf39,
+): Generator<string> {
   for (const definition of metrics.collect()) {
     const { metric } = definition;
+    const isHidden = !canSeeNamespaces && isKeyedByNamespace(definition.name);
     const family = naming.rename(definition);
     const { name } = family;
     yield formatFamilyHeader(family);
     if (metric.kind === "set")
-      yield* mapWithPauses(metric.entries(), ([key, keyedMetric]) =>
+      yield* mapWithPauses(isHidden ? [] : metric.entries(), ([key, keyedMetric]) =>
         formatSamples(name, keyedMetric, { key }, naming),
       );
     else yield formatSamples(name, metric, {}, naming);
@@ -147,7 +156,8 @@ export function* scrape(source: ScrapeSource, naming = namingOf39): Generator<st
   const view = source.getView();
   if (view !== null && view.mode !== null) yield* renderGauges(view);
   const metrics = source.getMetrics();
-  if (metrics !== null) yield* renderMetrics(metrics, naming);
+  // Without a view, the ACL of `/` is unknown.
+  if (metrics !== null) yield* renderMetrics(metrics, view?.canSeeNamespaces === true, naming);
   yield* renderHealth(source.getHealth(), source.getCertificateExpiries());
   yield formatLabeledSamples(healthMetrics.disconnectsTotal, "reason", [...source.getDisconnectCounts()]);
   const repairCount = source.getRepairCount?.() ?? null;

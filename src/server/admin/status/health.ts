@@ -12,13 +12,13 @@ import {
 } from "../../../core/metrics/healthChecks.ts";
 import { getRoleName } from "../../../core/metrics/serverView.ts";
 import type { MemoryState } from "../../../core/requests/limits/lowMemory.ts";
-import { findListablePath } from "../../../core/requests/listablePath.ts";
 import { monotonicMs, wallMs } from "../../../node/realTime.ts";
 import type { ServerContext } from "../../runtime/context.ts";
 import type { DisconnectTracker } from "../../runtime/disconnectTracker.ts";
 import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import { getPackageVersion } from "../../runtime/productVersion.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";
+import { DataAccess } from "../dataAccess.ts";
 import {
   getHealthWarnings,
   getReconnectWarnings,
@@ -145,7 +145,10 @@ function checkClients(sources: HealthSources, isPublic: boolean): HealthWarning[
   const isRedacted = isPublic || sources.unlistedObserver !== undefined;
   return getReconnectWarnings(
     sources.clients.disconnects?.getLoops() ?? [],
-    isRedacted ? null : (path) => (core === null ? null : findListablePath(path, core)),
+    isRedacted
+      ? null
+      : (path) =>
+          core === null ? null : new DataAccess(core, sources.context.config, []).findListablePath(path),
   );
 }
 

@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import type { AuthId } from "../../../core/auth/authId.ts";
 import { sortInJavaMapOrder } from "../../../core/jvm/iterationOrder.ts";
 import type { BufferStats } from "../../../core/metrics/serverStats.ts";
 import type {
@@ -39,6 +40,7 @@ import {
 } from "../../runtime/limits/fileDescriptors.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";
 import type { ServerClock } from "../../runtime/time/clock.ts";
+import { DataAccess } from "../dataAccess.ts";
 
 /** Returns the operator-facing view of the ensemble, as currently seen by member `sid`. */
 function createEnsembleView(
@@ -105,17 +107,32 @@ export class LiveServerView implements ServerView {
   readonly #core: ZooKeeperServer;
   readonly #deps: ServerViewDeps;
   readonly #requester: ClientConnection | null;
+  readonly #access: DataAccess;
 
   /** @param requester The connection that sent the command. As in ZooKeeper, its `interestOps` is 0. */
-  constructor(core: ZooKeeperServer, deps: ServerViewDeps, requester: ClientConnection | null = null) {
+  constructor(
+    core: ZooKeeperServer,
+    deps: ServerViewDeps,
+    requester: ClientConnection | null = null,
+    ids: readonly AuthId[] = requester?.authIds ?? [],
+  ) {
     this.#core = core;
     this.#deps = deps;
     this.#requester = requester;
+    this.#access = new DataAccess(core, deps.context.config, ids);
   }
 
   /** Returns a copy of this view in which `connection` is the connection that sent the command. */
   withRequester(connection: ClientConnection): LiveServerView {
     return new LiveServerView(this.#core, this.#deps, connection);
+  }
+
+  withIdentities(ids: readonly AuthId[]): LiveServerView {
+    return new LiveServerView(this.#core, this.#deps, this.#requester, ids);
+  }
+
+  get canSeeNamespaces(): boolean {
+    return this.#access.canListRoot;
   }
 
   get mode(): ServerMode | null {
@@ -241,7 +258,7 @@ export class LiveServerView implements ServerView {
       keys: () => ephemeralsBySession.keys(),
       get: (sessionId) => {
         const paths = ephemeralsBySession.get(sessionId);
-        return paths && flattenWithPauses(paths.iterateBatches());
+        return paths && filterPaths(flattenWithPauses(paths.iterateBatches()), this.#access);
       },
     };
   }
@@ -249,8 +266,8 @@ export class LiveServerView implements ServerView {
   getWatches(): WatchesView {
     const { data: dataWatches } = this.#core.watches;
     return {
-      sessionsByPath: iterateSessionsByPath(dataWatches),
-      pathsBySession: iteratePathsBySession(dataWatches),
+      sessionsByPath: iterateSessionsByPath(dataWatches, this.#access),
+      pathsBySession: iteratePathsBySession(dataWatches, this.#access),
     };
   }
 
@@ -387,18 +404,24 @@ function* flattenWithPauses<T>(batches: Iterable<readonly T[]>): Generator<T | u
 
 function* iterateSessionsByPath(
   watches: WatchManager<ClientConnection>,
+  access: DataAccess,
 ): Generator<[path: string, sessionIds: bigint[]] | undefined> {
   for (const entry of watches.iterateByPath())
-    yield entry && [entry[0] ?? "null", entry[1].map(({ sessionId }) => sessionId)];
+    if (entry === undefined || access.canSeePath(entry[0] ?? "null"))
+      yield entry && [entry[0] ?? "null", entry[1].map(({ sessionId }) => sessionId)];
 }
 
 function* iteratePathsBySession(
   watches: WatchManager<ClientConnection>,
+  access: DataAccess,
 ): Generator<{ sessionId: bigint; paths: Steps<string> }> {
   for (const [{ sessionId }, paths] of watches.iterateByWatcher())
-    yield { sessionId, paths: stringifyNullPaths(paths) };
+    yield { sessionId, paths: filterPaths(paths, access) };
 }
 
-function* stringifyNullPaths(paths: Steps<string | null>): Generator<string | undefined> {
-  for (const path of paths) yield path === null ? "null" : path;
+function* filterPaths(paths: Steps<string | null>, access: DataAccess): Generator<string | undefined> {
+  for (const step of paths) {
+    const path = step === null ? "null" : step;
+    if (path === undefined || access.canSeePath(path)) yield path;
+  }
 }

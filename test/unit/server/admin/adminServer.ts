@@ -47,14 +47,14 @@ export class AdminTestServer {
   static async start(
     settings: readonly string[] = [],
     files: Readonly<Record<string, string>> = {},
+    { isTlsOnly = false } = {},
   ): Promise<AdminTestServer> {
     const dir = await mkdtemp(join(tmpdir(), "zabra-admin-"));
     const configPath = join(dir, "zoo.cfg");
     const defaultSettings = [
       "tickTime=2000",
       `dataDir=${dir}/data`,
-      "clientPort=0",
-      "clientPortAddress=127.0.0.1",
+      ...(isTlsOnly ? [] : ["clientPort=0", "clientPortAddress=127.0.0.1"]),
       "admin.serverPort=0",
     ];
     for (const [name, content] of Object.entries(files)) await writeFile(join(dir, name), content);

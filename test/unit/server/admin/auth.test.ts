@@ -3,8 +3,16 @@ import { connect } from "node:net";
 import { hostname } from "node:os";
 import { text as textOf } from "node:stream/consumers";
 import { expect } from "chai";
+import { createCertificate } from "../../../harness/certificates.ts";
 import type { HttpResponse } from "../../../harness/httpClient.ts";
-import { encodeInt, encodeString, RawClient } from "../../../harness/rawClient.ts";
+import {
+  encodeAcl,
+  encodeInt,
+  encodeString,
+  RawClient,
+  requests,
+  type RawRequest,
+} from "../../../harness/rawClient.ts";
 import { AdminTestServer } from "./adminServer.ts";
 
 const setAclOpCode = 7;
@@ -100,6 +108,81 @@ describe("AdminServer access control", () => {
     expect(await getSnapshotStatus({ authorization: "digest bob:secret", ...remoteHeaders })).to.equal(200);
     expect(await getSnapshotStatus({ authorization: "digest bob:guess", ...remoteHeaders })).to.equal(403);
     expect(await getSnapshotStatus({ authorization: "ip", ...remoteHeaders })).to.equal(403);
+  });
+
+  describe("on a server with one restricted znode", () => {
+    const ipHeaders = { authorization: "ip" };
+    /** Returns the statuses of a snapshot, and of a restore whose invalid body gets 400 once it is authorized. */
+    const getStatuses = async (headers: Headers): Promise<number[]> => [
+      await getSnapshotStatus(headers),
+      (await server.request("/commands/restore", { method: "POST", headers, body: "x" })).status,
+    ];
+    async function execute(...operations: readonly RawRequest[]): Promise<void> {
+      const client = await RawClient.openSession(server.port);
+      await client.addAuth("digest", "bob:secret");
+      for (const operation of operations) await client.execute(operation);
+      client.close();
+    }
+    const bobAcl = encodeAcl([allPerms, "digest", bobDigestId]);
+
+    it("requires the read permission for a snapshot, and all permissions for a restore", async () => {
+      await start();
+      await execute(requests.create("/a", "", 0, encodeAcl([1, "world", "anyone"])));
+      expect(await getStatuses(ipHeaders)).to.deep.equal([200, 403]);
+    });
+
+    it("does not reveal a password hash to a client without the admin permission", async () => {
+      await start();
+      await execute(
+        requests.create("/a", "", 0, encodeAcl([1, "world", "anyone"], [allPerms, "digest", bobDigestId])),
+      );
+      expect(await getStatuses(ipHeaders)).to.deep.equal([403, 403]);
+      expect(await getStatuses({ authorization: "digest bob:secret" })).to.deep.equal([200, 400]);
+    });
+
+    it("ignores an ACL that only znodes in /zookeeper have", async () => {
+      await start();
+      await execute(requests.create("/zookeeper/quota/a", "", 0, bobAcl));
+      expect(await getStatuses(ipHeaders)).to.deep.equal([200, 400]);
+      await execute(requests.create("/zookeeper2", "", 0, bobAcl));
+      expect(await getStatuses(ipHeaders)).to.deep.equal([403, 403]);
+      expect(await readError(requestSnapshot(ipHeaders))).to.match(/ACL of at least one znode.*superDigest/);
+      await execute(requests.delete("/zookeeper2"));
+      expect(await getStatuses(ipHeaders)).to.deep.equal([200, 400]);
+    });
+
+    it("checks only the root ACL and lists all paths with admin.openToAnyone=true", async () => {
+      await start("admin.openToAnyone=true");
+      await execute(requests.create("/a", "", 0, bobAcl), requests.create("/a/b", "", 1, bobAcl));
+      expect(await getStatuses(ipHeaders)).to.deep.equal([200, 400]);
+      expect((await server.request("/commands/dump")).body).to.include("/a/b");
+    });
+
+    it("throttles wrong passwords of the superuser that a listing accepts", async () => {
+      await start(superDigestSetting);
+      const headers = { authorization: "digest super:guess" };
+      for (let i = 0; i < 5; i++) await server.request("/commands/dump", { headers });
+      const statuses = await Promise.all(Array.from({ length: 12 }, () => getSnapshotStatus(headers)));
+      expect(statuses).to.include(429);
+    });
+  });
+
+  it("requires a certificate if the only client port does", async () => {
+    const { pem, certPem } = createCertificate({ name: "server" });
+    const settings = [
+      "secureClientPort=0",
+      "secureClientPortAddress=127.0.0.1",
+      "ssl.keyStore.location=<DIR>/own.pem",
+      "ssl.trustStore.location=<DIR>/ca.pem",
+    ];
+    server = await AdminTestServer.start(
+      settings,
+      { "own.pem": pem, "ca.pem": certPem },
+      { isTlsOnly: true },
+    );
+    expect(await readError(requestSnapshot({ authorization: "ip" }))).to.include(
+      "the client port requires authentication",
+    );
   });
 
   it("rejects remote clients even with skipACL=yes", async () => {

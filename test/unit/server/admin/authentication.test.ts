@@ -73,8 +73,19 @@ describe("AdminServer authentication", () => {
     expect((await sendShedCommand(server, withAuth("digest super:test")))[0]).to.equal(200);
   });
 
-  it("ignores X-Forwarded-For for the ip scheme by default", async () => {
-    server = await AdminTestServer.start();
+  for (const isForwardedForUsed of [false, true])
+    it(`rejects a proxy's remote client whom only an ip entry admits, with usexforwardedfor=${isForwardedForUsed}`, async () => {
+      server = await AdminTestServer.start([
+        `IPAuthenticationProvider.usexforwardedfor=${isForwardedForUsed}`,
+      ]);
+      await setRootAcl(server, "ip", isForwardedForUsed ? "10.9.8.7" : "127.0.0.1");
+      expect((await sendShedCommand(server, withAuth("ip", { "x-forwarded-for": "10.9.8.7" })))[0]).to.equal(
+        403,
+      );
+    });
+
+  it("ignores X-Forwarded-For for the ip scheme with admin.openToAnyone=true", async () => {
+    server = await AdminTestServer.start(["admin.openToAnyone=true"]);
     await setRootAcl(server, "ip", "127.0.0.1");
     expect((await sendShedCommand(server, withAuth("ip", { "x-forwarded-for": "10.9.8.7" })))[0]).to.equal(
       200,
@@ -86,7 +97,10 @@ describe("AdminServer authentication", () => {
   });
 
   it("uses the last X-Forwarded-For address for the ip scheme if usexforwardedfor is set", async () => {
-    server = await AdminTestServer.start(["IPAuthenticationProvider.usexforwardedfor=true"]);
+    server = await AdminTestServer.start([
+      "IPAuthenticationProvider.usexforwardedfor=true",
+      "admin.openToAnyone=true",
+    ]);
     await setRootAcl(server, "ip", "10.9.8.7");
     const withForwardedFor = (addresses: string): HttpRequestOptions =>
       withAuth("ip", { "x-forwarded-for": addresses });
