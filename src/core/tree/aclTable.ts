@@ -36,7 +36,7 @@ export class AclTable {
     return this.#entryById.size;
   }
 
-  /** Returns whether `predicate` holds for every ACL that has more references than `ignoredCountById` lists. */
+  /** Returns whether `predicate` holds for every ACL with more references than the ignored ones. */
   isEvery(
     predicate: (acl: readonly ACL[]) => boolean,
     ignoredCountById: ReadonlyMap<number, number>,

@@ -560,8 +560,8 @@ export class DataTree extends TreeReader {
   }
 
   /**
-   * Returns whether `predicate` holds for the ACL of every znode outside /zookeeper. It must hold for the open
-   * ACL. Takes time for each distinct ACL and each znode in /zookeeper, but not for other znodes.
+   * Returns whether `predicate` holds for the ACL of every znode outside /zookeeper. It must hold for the
+   * open ACL. Takes time for each distinct ACL and each znode in /zookeeper, but not for other znodes.
    */
   isEveryUserAcl(predicate: (acl: readonly ACL[]) => boolean): boolean {
     const systemCountById = new Map<number, number>();

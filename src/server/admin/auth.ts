@@ -13,7 +13,7 @@ import {
   type Principal,
   type Rejection,
 } from "./commands/commandDefinition.ts";
-import { DataAccess, type DataOperation } from "./dataAccess.ts";
+import { DataAccess, type DataOperation } from "./status/dataAccess.ts";
 import { identifyCaller, type Caller } from "./forwardedHeaders.ts";
 import {
   isCrossSiteRequest,

@@ -3,7 +3,7 @@ import type { AuthId } from "../../../core/auth/authId.ts";
 import type { ServerView } from "../../../core/metrics/serverView.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import type { Steps } from "../../../util/yieldPoints.ts";
-import type { DataOperation } from "../dataAccess.ts";
+import type { DataOperation } from "../status/dataAccess.ts";
 import type { Caller } from "../forwardedHeaders.ts";
 import type { AdminContext } from "../http/context.ts";
 import type { HttpExchange } from "../http/router.ts";

@@ -8,8 +8,9 @@ import { formatHex, toHexString } from "../../../../protocol/zxidAndHex.ts";
 import { formatSnapshotName, type SnapshotCompression } from "../../../core/storage/fileNames.ts";
 import { delay } from "../../../node/realTime.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
-import { getHttpStatus } from "../../../util/zabraError.ts";
+import { getHttpStatus, ZabraError } from "../../../util/zabraError.ts";
 import type { LiveSnapshot } from "../../disk/snapshotAndRestore.ts";
+import { DataAccess } from "../status/dataAccess.ts";
 import { rejectCommand, type Command, type CommandRequest, type CommandResult } from "./commandDefinition.ts";
 
 export const snapshotCommands: readonly Command[] = [
@@ -173,7 +174,7 @@ export const restoreCommand: Command = {
   },
   requiresAuth: true,
   dataOperation: "replace",
-  async runWhenServing({ metrics }, { context, rateLimiters, query, request, response }) {
+  async runWhenServing({ metrics }, { context, rateLimiters, query, request, response, principal }) {
     const { counters } = metrics;
     const validationError = validateRestoreQuery(query);
     if (validationError !== null) {
@@ -199,7 +200,10 @@ export const restoreCommand: Command = {
         for await (const chunk of body) void chunk;
         return rejectCommand(response, 202, formatNotLeaderMessage(context));
       }
-      const { zxid, isRepeated = false } = await context.snapshotRestore.restore(body, sizeBytes);
+      const { zxid, isRepeated = false } = await context.snapshotRestore.restore(
+        checkAccessAtEnd(body, { context, principal }),
+        sizeBytes,
+      );
       return isRepeated
         ? [
             ["last_zxid", zxid],
@@ -286,6 +290,21 @@ async function* readBodyChunks(
   response.setTimeout(idleTimeoutMs);
   yield* request.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>;
   response.setTimeout(0);
+}
+
+/** Passes a body through, and throws at its end if an ACL has restricted the client during the upload. */
+async function* checkAccessAtEnd(
+  body: AsyncIterable<Uint8Array>,
+  { context, principal }: Pick<CommandRequest, "context" | "principal">,
+): AsyncGenerator<Uint8Array, undefined> {
+  yield* body;
+  const { core } = context.stateMachines;
+  if (core !== null && !new DataAccess(core, context.config, principal?.ids ?? []).canPerform("replace"))
+    throw new ZabraError(
+      "a znode was restricted during the upload, so nothing was changed",
+      "authenticate as the superuser",
+      { code: "FORBIDDEN" },
+    );
 }
 
 /**

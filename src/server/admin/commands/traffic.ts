@@ -2,7 +2,7 @@ import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { getHotPaths, getTopClients } from "../../../core/metrics/trafficReport.ts";
 import type { ZooKeeperServer } from "../../../core/requests/zooKeeperServer.ts";
 import type { SessionHistory } from "../../runtime/sessionHistory.ts";
-import { DataAccess } from "../dataAccess.ts";
+import { DataAccess } from "../status/dataAccess.ts";
 import { toJsonFields } from "../json.ts";
 import { notServingMessage, type Command } from "./commandDefinition.ts";
 

@@ -18,7 +18,7 @@ import type { DisconnectTracker } from "../../runtime/disconnectTracker.ts";
 import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
 import { getPackageVersion } from "../../runtime/productVersion.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";
-import { DataAccess } from "../dataAccess.ts";
+import { DataAccess } from "./dataAccess.ts";
 import {
   getHealthWarnings,
   getReconnectWarnings,

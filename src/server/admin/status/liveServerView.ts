@@ -40,7 +40,7 @@ import {
 } from "../../runtime/limits/fileDescriptors.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";
 import type { ServerClock } from "../../runtime/time/clock.ts";
-import { DataAccess } from "../dataAccess.ts";
+import { DataAccess } from "./dataAccess.ts";
 
 /** Returns the operator-facing view of the ensemble, as currently seen by member `sid`. */
 function createEnsembleView(

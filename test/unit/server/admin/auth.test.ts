@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { request, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { hostname } from "node:os";
 import { text as textOf } from "node:stream/consumers";
@@ -149,6 +150,26 @@ describe("AdminServer access control", () => {
       expect(await readError(requestSnapshot(ipHeaders))).to.match(/ACL of at least one znode.*superDigest/);
       await execute(requests.delete("/zookeeper2"));
       expect(await getStatuses(ipHeaders)).to.deep.equal([200, 400]);
+    });
+
+    it("rejects a restore if the znode is created during the upload", async () => {
+      await start();
+      const { bytes } = await server.request("/commands/snapshot", { headers: ipHeaders });
+      const upload = request({
+        port: server.adminPort,
+        host: "127.0.0.1",
+        path: "/commands/restore",
+        method: "POST",
+        headers: { ...ipHeaders, "content-length": bytes.length },
+        agent: false,
+      });
+      await new Promise((resolve) => upload.write(bytes.subarray(0, -1), resolve));
+      await execute(requests.create("/a", "", 0, bobAcl));
+      upload.end(bytes.subarray(-1));
+      const [response] = (await once(upload, "response")) as [IncomingMessage];
+      const body = await textOf(response);
+      expect(body, body).to.include("a znode was restricted during the upload");
+      await execute(requests.getData("/a"));
     });
 
     it("checks only the root ACL and lists all paths with admin.openToAnyone=true", async () => {

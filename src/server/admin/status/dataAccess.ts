@@ -1,11 +1,11 @@
-import { Perms } from "../../../protocol/flags.ts";
-import { OpCode } from "../../../protocol/opcodes.ts";
-import type { ACL } from "../../../protocol/records/client.ts";
-import type { AuthId } from "../../core/auth/authId.ts";
-import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
-import { findNearestAncestor } from "../../core/tree/nearestAncestor.ts";
-import { noNode } from "../../core/tree/nodeRef.ts";
-import type { ServerConfig } from "../config/serverConfig.ts";
+import { Perms } from "../../../../protocol/flags.ts";
+import { OpCode } from "../../../../protocol/opcodes.ts";
+import type { ACL } from "../../../../protocol/records/client.ts";
+import type { AuthId } from "../../../core/auth/authId.ts";
+import type { ZooKeeperServer } from "../../../core/requests/zooKeeperServer.ts";
+import { findNearestAncestor } from "../../../core/tree/nearestAncestor.ts";
+import { noNode } from "../../../core/tree/nodeRef.ts";
+import type { ServerConfig } from "../../config/serverConfig.ts";
 
 /** An operation on the whole tree. */
 export type DataOperation = "download" | "replace";
@@ -53,8 +53,8 @@ export class DataAccess {
 
   /**
    * Returns `path` if the caller can discover the znode by calling getChildren from the root down. Otherwise
-   * returns the nearest discoverable ancestor. A deleted znode is never discoverable, because its parent's ACL
-   * may have hidden its name.
+   * returns the nearest discoverable ancestor. A deleted znode is never discoverable, because its parent's
+   * ACL may have hidden its name.
    */
   findListablePath(path: string): string {
     const { tree } = this.#core;
