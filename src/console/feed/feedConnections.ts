@@ -1,6 +1,7 @@
 import type { WebSocket } from "ws";
 import { Perms } from "../../../protocol/flags.ts";
 import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
+import { findNearestAncestor } from "../../core/tree/nearestAncestor.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import {
   clearInterval,
@@ -27,7 +28,7 @@ import type {
 } from "../messages/feed.ts";
 import { FeedAccess, type WebSocketPeer } from "./feedAccess.ts";
 import { getRecorder, type FeedRecorder } from "./historyRecorder.ts";
-import { findNearestAncestor, getPathAcls, type PathAcls } from "./pathAcls.ts";
+import { getPathAcls, type PathAcls } from "./pathAcls.ts";
 import { executeQuery, listSettings, parseMessage, type QueryContext } from "./queries.ts";
 import { getServerStatus } from "./serverStatus.ts";
 import { SessionTimelines } from "./sessionTimelines.ts";
@@ -349,7 +350,7 @@ export class FeedConnection {
    */
   #canSeePath(path: string, eventAcls: PathAcls | null): boolean {
     const { aclSource } = this.#deps.recorder;
-    if (aclSource === null || eventAcls === null) return false;
+    if (aclSource === null || eventAcls === null || !this.#deps.access.isAdmitted) return false;
     const { tree, access } = aclSource;
     const isReadable = (acls: PathAcls): boolean =>
       acls.every((acl) => access.isAllowed(acl, Perms.READ, this.#deps.access.authIds));

@@ -19,10 +19,7 @@ export interface AdminConfig {
   readonly restoreIntervalMs: number;
   /** Minimum interval between snapshots. */
   readonly snapshotIntervalMs: number;
-  /**
-   * Whether remote clients may run privileged commands when the ACL of `/` grants all permissions to everyone
-   * or to their IP address.
-   */
+  /** Whether ZooKeeper's rules apply: commands check only the ACL of `/`, and list protected paths. */
   readonly openToAnyone: boolean;
   /** Additional host names (lowercased) that proxies and browsers use to reach this server. */
   readonly hostNames: readonly string[];

@@ -102,8 +102,9 @@ export const adminSettings = {
     default: false,
     addedIn: "Zabra",
     description:
-      "Authorizes remote clients by the ACL of `/` alone, as ZooKeeper does. **With the initial ACL, " +
-      "anyone who can reach the port can then download and replace all data.**",
+      "Applies ZooKeeper's [access rules](security.md#adminserver): privileged commands check only the ACL " +
+      "of `/`, and commands and metrics list protected paths. **With the initial ACL, anyone who can reach " +
+      "the port can then download and replace all data.**",
   },
   "zabra.console": {
     kind: "prop",
