@@ -103,6 +103,11 @@ export class CoreClient {
     if (this.harness.autoLog) this.harness.settle();
   }
 
+  /** Queues frames that the core has returned, before all others. Called by the harness. */
+  unread(frames: readonly Uint8Array[]): void {
+    this.#unsentFrames.unshift(...frames);
+  }
+
   /** Disconnects without closing the session. */
   disconnect(): void {
     this.harness.server.onDisconnect(this.connection);

@@ -157,8 +157,8 @@ export class CoreHarness implements Effects, TxnLog {
     this.effects.push({ tag: "pause", client: this.#getClient(connection).id });
   }
 
-  unread(): void {
-    throw new Error("this harness never changes roles");
+  unread(connection: ClientConnection, frames: readonly Uint8Array[]): void {
+    this.#getClient(connection).unread(frames);
   }
 
   resume(connection: ClientConnection): void {

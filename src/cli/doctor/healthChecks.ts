@@ -95,6 +95,18 @@ const adviceByCode: Readonly<Record<Exclude<HealthCondition["code"], "client_rec
     loss: "none, but at the limit, sequential creates under that znode fail, which stops locks and queues",
     next: "find the znode in the server's log, and recreate it or let its clients use another parent",
   },
+  audit_slow: {
+    kind: "disk",
+    weight: "todo",
+    loss: "none, but the writes of this server's clients are slow",
+    next: "check the disk of the audit file with iostat -x 5, and move other work off that disk",
+  },
+  audit_incomplete: {
+    kind: "disk",
+    weight: "todo",
+    loss: "no znodes, but audit entries",
+    next: "find the error for audit.file in the server's log, and free up space or repair that disk",
+  },
   certificate_expiring: {
     kind: "certificate",
     weight: "todo",

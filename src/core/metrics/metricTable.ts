@@ -89,6 +89,10 @@ export const clientMetrics = {
       "Connections of sessions with ephemeral znodes that ended because a " +
       "[lease](../reliability.md#locks) was not renewed in time.",
   }),
+  auditEntriesLost: define("counter", "audit_entries_lost", "zabra", {
+    description:
+      "Entries that could not be written to the [audit file](../logging.md#slow-or-failing-disks).",
+  }),
   electionConnections: define("keyed counter", "election_connections", "zabra", {
     description:
       "Client connections at the end of a role, unless `zabra.keepConnections` is off. The key is `kept`, or the " +

@@ -9,6 +9,8 @@ import type { PrepOptions } from "./writes/prepContext.ts";
 /** The destination for audit log entries, and the user name recorded for the server's own operations. */
 export interface AuditLog {
   readonly serverUser: string;
+  /** Size of the entries that are waiting for the disk. 0 if delaying writes would not help to store them. */
+  readonly backlogBytes: number;
   /** Writes an entry. ZooKeeper logs failures at error level and all other entries at info level. */
   write(line: string, isFailure: boolean): void;
 }

@@ -59,6 +59,7 @@ export class SuspendedClients implements ClientSuspension {
     server.stopped = true;
     server.suspension = this;
     server.recorder.holdAuditLog();
+    server.auditBackpressure?.releaseAll();
     for (const connection of server.connections) {
       if (connection.flushing) this.#releasedLengths.set(connection, connection.out.length);
       connection.flushing = false;

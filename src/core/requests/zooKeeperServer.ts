@@ -10,6 +10,7 @@ import {
 } from "./clients/clientConnection.ts";
 import { CoreContext } from "./coreContext.ts";
 import type { Effects } from "./effects.ts";
+import { AuditBackpressure } from "./limits/auditBackpressure.ts";
 import type { MemoryState } from "./limits/lowMemory.ts";
 import { DigestVerifier } from "./maintenance/digestVerification.ts";
 import { OrphanedEphemeralCleaner } from "./maintenance/orphanedEphemerals.ts";
@@ -51,6 +52,8 @@ export class ZooKeeperServer extends CoreContext {
   readonly reads: ReadHandler;
   readonly roleState: RoleState;
   readonly writePath: WritePipeline;
+  /** Null unless the audit log is enabled. */
+  readonly auditBackpressure: AuditBackpressure | null;
   readonly #dispatcher: RequestDispatcher;
   readonly #sampler: RequestSampler;
   /** Null unless local sessions are enabled. */
@@ -72,6 +75,8 @@ export class ZooKeeperServer extends CoreContext {
     super(options, recoveredState, effects, clock, random, role);
     this.#reader.lengthMax = options.maxJuteLength;
     this.#orphanCleaner = new OrphanedEphemeralCleaner(this);
+    const { auditTrail } = this.recorder;
+    this.auditBackpressure = auditTrail === null ? null : new AuditBackpressure(this, auditTrail);
 
     const { localSessions } = this;
     const localSessionHandler = localSessions === null ? null : new LocalSessionHandler(this, localSessions);
@@ -132,12 +137,14 @@ export class ZooKeeperServer extends CoreContext {
    * called if the connection is paused, or permanently if it is closed.
    */
   handleFrame(connection: ClientConnection, bytes: Uint8Array, start: number, end: number): boolean {
+    this.#reader.reset(bytes, start, end);
+    if (this.auditBackpressure !== null && this.auditBackpressure.tryDelay(connection, this.#reader))
+      return !connection.paused;
     this.metrics.counters.bytesReceivedCount.add(end - start + 4);
     if (!this.largeRequests.canReceive(end - start)) {
       this.#dispatcher.rejectLargeRequest(connection);
       return false;
     }
-    this.#reader.reset(bytes, start, end);
     if (connection.phase === "open") {
       // During shutdown, only finish in-flight requests. Otherwise a client that keeps sending would prevent
       // the log from closing.
@@ -201,7 +208,10 @@ export class ZooKeeperServer extends CoreContext {
   /** Whether any work was deferred to a later event-loop iteration. */
   get hasDeferredWork(): boolean {
     return (
-      this.writePath.hasBacklog || this.watches.hasPendingRemovals || this.reads.expensiveReads.hasDeferred
+      this.writePath.hasBacklog ||
+      this.watches.hasPendingRemovals ||
+      this.reads.expensiveReads.hasDeferred ||
+      this.auditBackpressure?.canRelease === true
     );
   }
 
@@ -210,6 +220,7 @@ export class ZooKeeperServer extends CoreContext {
     if (this.writePath.hasBacklog) this.writePath.tryCommit();
     if (this.watches.hasPendingRemovals) this.watcherCleaner.removeBatch();
     this.reads.tick();
+    if (this.auditBackpressure?.canRelease === true) this.auditBackpressure.releaseBatch();
   }
 
   /**
@@ -234,6 +245,7 @@ export class ZooKeeperServer extends CoreContext {
     if (!this.stopped && isProposer(roleState)) roleState.containerCleaner.tick();
     this.throttleQueue.tick();
     this.authThrottle.tick();
+    this.auditBackpressure?.tick();
     this.#digestVerifier.tick();
   }
 
@@ -266,6 +278,7 @@ export class ZooKeeperServer extends CoreContext {
         : Infinity,
       this.throttleQueue.nextDueMs,
       this.authThrottle.nextDueMs,
+      this.auditBackpressure?.nextDueMs ?? Infinity,
       this.#digestVerifier.nextDueMs,
     );
   }

@@ -1,13 +1,14 @@
+import { maxAuditBacklogBytes } from "../../core/requests/limits/auditBackpressure.ts";
 import type { AuditLog } from "../../core/requests/serverOptions.ts";
 import { formatAuditLine } from "../../core/requests/telemetry/auditTrail.ts";
 import { getCurrentUser } from "../../node/currentUser.ts";
-import { wallMs } from "../../node/realTime.ts";
+import { monotonicMs, wallMs } from "../../node/realTime.ts";
 import { formatLogbackTime } from "./lineFormat.ts";
 import type { Log } from "./logger.ts";
 import {
   LogFile,
-  maxBufferedChars,
   toRotationOptions,
+  type LogFileOptions,
   type RotatingFileConfig,
   type RotationOptions,
 } from "./rotatingFile.ts";
@@ -15,6 +16,24 @@ import { openWritable } from "./writePermissionCheck.ts";
 
 /** Name of ZooKeeper's audit logger, which identifies audit lines in the server log. */
 const auditLoggerName = "audit.Slf4jAuditLogger";
+
+/**
+ * Client writes are delayed long before this limit. It applies to entries that cannot wait, above all the
+ * deletions of ephemeral znodes, of which it holds about 600,000.
+ */
+const maxBufferedBytes = 128 * 1024 * 1024;
+
+/** ZooKeeper's ten files hold only 600,000 entries, so one large import would delete its own first entries. */
+const maxRotatedFiles = 50;
+
+/** The state of the audit file, for health warnings. Times are on the monotonic clock. */
+export interface AuditStatus {
+  /** Whether the file returns errors. */
+  readonly isFailing: boolean;
+  readonly lastLossMs: number | null;
+  /** Since when the backlog has been large enough to delay bulk writes, or null if it is smaller. */
+  readonly behindSinceMs: number | null;
+}
 
 /** Settings of the audit log. */
 export interface AuditConfig {
@@ -39,13 +58,22 @@ export class ServerAuditLog implements AuditLog {
   constructor({ file, appender }: AuditConfig, log: Log, options?: AuditFileOptions) {
     this.#log = log;
     const openAuditFile = (path: string): AuditFile =>
-      new AuditFile(path, log, { ...toRotationOptions(appender), ...options });
+      new AuditFile(path, log, { ...(appender && toRotationOptions(appender)), ...options });
     this.#file = file === null ? null : openWritable("audit.file", file, openAuditFile);
     if (file === null && log.level !== undefined && !["trace", "debug", "info"].includes(log.level))
       log[log.level === "warn" ? "warn" : "error"](
         `audit.enable: log level ${log.level} suppresses audit entries for successful writes; set the ` +
           "level to info or configure audit.file",
       );
+  }
+
+  get backlogBytes(): number {
+    return this.#file?.backlogBytes ?? 0;
+  }
+
+  /** Null if the entries go to the server log. */
+  get status(): AuditStatus | null {
+    return this.#file?.status ?? null;
   }
 
   write(line: string, isFailure: boolean): void {
@@ -65,10 +93,8 @@ export class ServerAuditLog implements AuditLog {
   }
 }
 
-/** Size limits and line format of the audit file. The defaults match ZooKeeper's appender. */
-export interface AuditFileOptions extends RotationOptions {
-  readonly maxBufferedChars?: number;
-}
+/** Size limits and line format of the audit file. */
+export type AuditFileOptions = RotationOptions & Pick<LogFileOptions, "maxBufferedBytes" | "onLinesDropped">;
 
 /**
  * The audit log file, in the format of ZooKeeper's appender. Problems with the file are reported in the
@@ -77,6 +103,8 @@ export interface AuditFileOptions extends RotationOptions {
 export class AuditFile {
   readonly #file: LogFile;
   readonly #layout: RotationOptions["layout"];
+  #lastLossMs: number | null = null;
+  #behindSinceMs: number | null = null;
 
   /** Opens the file, creating missing directories. Throws the system error on failure. */
   constructor(path: string, log: Log, options: AuditFileOptions = {}) {
@@ -84,9 +112,34 @@ export class AuditFile {
     this.#file = new LogFile(path, {
       name: `audit.file ${path}`,
       onError: (text) => log.error(text),
-      maxBufferedChars,
+      maxBufferedBytes,
+      maxRotatedFiles,
       ...options,
+      onLinesDropped: (count) => {
+        this.#lastLossMs = monotonicMs();
+        options.onLinesDropped?.(count);
+      },
     });
+  }
+
+  /** See `AuditLog.backlogBytes`. A file that returns errors may never recover, so it delays no writes. */
+  get backlogBytes(): number {
+    return this.#file.isFailing ? 0 : this.#file.bufferedBytes;
+  }
+
+  get status(): AuditStatus {
+    this.#updateBehindSince();
+    return {
+      isFailing: this.#file.isFailing,
+      lastLossMs: this.#lastLossMs,
+      behindSinceMs: this.#behindSinceMs,
+    };
+  }
+
+  #updateBehindSince(): void {
+    // The writes in flight also count toward the limit, so the backlog itself stays below it.
+    if (this.backlogBytes < maxAuditBacklogBytes / 2) this.#behindSinceMs = null;
+    else this.#behindSinceMs ??= monotonicMs();
   }
 
   write(level: "INFO" | "ERROR", line: string): void {
@@ -94,12 +147,10 @@ export class AuditFile {
     if (this.#layout === undefined)
       this.#file.write(`${formatLogbackTime(time)} ${level} o.a.z.a.Slf4jAuditLogger: ${line}\n`);
     else this.#file.write(this.#layout(JSON.stringify({ level, time, logger: auditLoggerName, msg: line })));
+    this.#updateBehindSince();
   }
 
-  /**
-   * Flushes pending lines and closes the file. Lines still unwritten after a timeout are dropped and
-   * reported.
-   */
+  /** See `LogFile.close`. */
   close(): Promise<void> {
     return this.#file.close();
   }

@@ -34,18 +34,21 @@ export interface RotatingFileConfig {
   readonly rotatedPattern: string | null;
 }
 
+/** Maximum size of the lines buffered while the disk is slow or full. Further lines are dropped and counted. */
+const defaultMaxBufferedBytes = 16 * 1024 * 1024;
+/** Lines are encoded in chunks of this size, which need less memory than strings and are outside the heap. */
+const chunkChars = 64 * 1024;
 /**
- * Maximum number of characters to buffer while the disk is slow or full. Further lines are dropped and
- * counted.
+ * A write completes at most once per event-loop iteration, so batches double up to this size while lines are
+ * waiting. A slow write resets them to one chunk, so that a slow disk shows steady progress.
  */
-export const maxBufferedChars = 16 * 1024 * 1024;
-/** Maximum number of characters per write, unless a single line is longer. */
-const maxBatchChars = 64 * 1024;
+const maxBatchBytes = 4 * 1024 * 1024;
+const slowWriteMs = 500;
 /** Minimum interval between checks that the path still refers to the open file. */
 const pathCheckIntervalMs = 200;
 /** Retry delay after a disk error. */
 const retryDelayMs = 1000;
-/** Maximum time that server shutdown waits for the disk. */
+/** Server shutdown waits for the disk until nothing has been written for this long. */
 const closeTimeoutMs = 5000;
 /** Maximum time that process exit waits for a write in progress. */
 const exitWriteTimeoutMs = 1000;
@@ -59,7 +62,9 @@ const openFile = promisify(open);
 const closeFile = promisify(close);
 const statFd = promisify(fstat);
 const statPath = promisify(stat);
-const fileMode = 0o640;
+/** Other users get no access, and the umask decides on the group's. */
+const fileMode = 0o660;
+const directoryMode = 0o770;
 const newlineByte = 0x0a;
 
 export interface LogFileOptions {
@@ -75,7 +80,10 @@ export interface LogFileOptions {
    * as in `.1`.
    */
   readonly getRotatedPath?: ((index: number) => string) | undefined;
-  readonly maxBufferedChars?: number | undefined;
+  /** Replaces the default limit while the file returns no errors. */
+  readonly maxBufferedBytes?: number | undefined;
+  /** Called as soon as lines are dropped. `onError` reports them only once the file is written again. */
+  readonly onLinesDropped?: ((count: number) => void) | undefined;
 }
 
 /** All open log files of this process, excluding standard output. */
@@ -98,15 +106,19 @@ export class LogFile implements LogDestination {
   readonly #path: string | null;
   readonly #options: LogFileOptions;
   readonly #maxFileBytes: number;
-  readonly #maxBufferedChars: number;
+  readonly #maxBufferedBytes: number;
   #fd: number;
   #sizeBytes: number;
   /** Size that triggers the next rotation. Increased after a failed rotation. */
   #rotationThresholdBytes: number;
   /** False for a device or a pipe, which has no size and cannot be renamed. */
   readonly #isRegularFile: boolean;
-  #pendingLines: string[] = [];
-  #bufferedChars = 0;
+  /** Encoded lines, which precede `#pendingText`. */
+  #chunks: Uint8Array[] = [];
+  #chunkBytes = 0;
+  #pendingText = "";
+  #batchLimitBytes = 0;
+  #writeCount = 0;
   /** The bytes currently being written. They are retained until the write succeeds. */
   #batch: Uint8Array = new Uint8Array(0);
   #droppedLineCount = 0;
@@ -116,6 +128,7 @@ export class LogFile implements LogDestination {
   #lastReopenError: string | null = null;
   #writePromise: Promise<void> | null = null;
   #isClosing = false;
+  #isClosed = false;
   #closePromise: Promise<void> | null = null;
   /**
    * True while the process is exiting. Lines are then written synchronously instead of on the thread pool.
@@ -133,13 +146,13 @@ export class LogFile implements LogDestination {
   constructor(target: string | 1, options: LogFileOptions) {
     this.#options = options;
     this.#maxFileBytes = options.maxFileBytes ?? defaultMaxFileBytes;
-    this.#maxBufferedChars = options.maxBufferedChars ?? maxBufferedChars;
+    this.#maxBufferedBytes = options.maxBufferedBytes ?? defaultMaxBufferedBytes;
     if (target === 1) {
       this.#path = null;
       this.#fd = 1;
     } else {
       this.#path = target;
-      mkdirSync(dirname(target), { recursive: true });
+      mkdirSync(dirname(target), { recursive: true, mode: directoryMode });
       this.#fd = openSync(target, "a", fileMode);
       openFiles.add(this);
     }
@@ -150,18 +163,34 @@ export class LogFile implements LogDestination {
     process.on("exit", this.#onExit);
   }
 
+  /** Approximate size of the lines that are not written yet. */
+  get bufferedBytes(): number {
+    return this.#batch.length + this.#chunkBytes + this.#pendingText.length;
+  }
+
+  /** Whether the last attempt to write returned an error. */
+  get isFailing(): boolean {
+    return this.#lastError !== null;
+  }
+
   write(line: string): void {
     if (this.#isExiting) {
       this.#writeAtExit(line);
       return;
     }
-    if (this.#bufferedChars + line.length > this.#maxBufferedChars) {
-      this.#droppedLineCount++;
-      return;
-    }
-    this.#pendingLines.push(line);
-    this.#bufferedChars += line.length;
+    const limitBytes = this.isFailing ? defaultMaxBufferedBytes : this.#maxBufferedBytes;
+    if (this.#isClosed || this.bufferedBytes + line.length > limitBytes) return this.#countDroppedLines(1);
+    this.#pendingText += line;
+    if (this.#pendingText.length >= chunkChars) this.#encodePendingText();
     this.#writePromise ??= this.#writeAll();
+  }
+
+  #encodePendingText(): void {
+    if (this.#pendingText === "") return;
+    const chunk = Buffer.from(this.#pendingText);
+    this.#pendingText = "";
+    this.#chunks.push(chunk);
+    this.#chunkBytes += chunk.length;
   }
 
   /** Reopens the path before the next line is written, creating the file if it is missing. */
@@ -171,8 +200,8 @@ export class LogFile implements LogDestination {
   }
 
   /**
-   * Flushes pending lines and closes the file. Lines still unwritten after `closeTimeoutMs` are dropped and
-   * reported.
+   * Flushes pending lines and closes the file. If the disk fails or makes no progress for `closeTimeoutMs`,
+   * the remaining lines are dropped and reported.
    */
   close(): Promise<void> {
     return (this.#closePromise ??= this.#close());
@@ -181,11 +210,15 @@ export class LogFile implements LogDestination {
   async #close(): Promise<void> {
     this.#isClosing = true;
     const timeoutController = new AbortController();
-    await Promise.race([
-      this.#writePromise,
-      delay(closeTimeoutMs, null, timeoutController).catch(() => null),
-    ]);
+    for (let writeCount = -1; this.#writePromise !== null && writeCount < this.#writeCount;) {
+      writeCount = this.#writeCount;
+      await Promise.race([
+        this.#writePromise,
+        delay(closeTimeoutMs, null, timeoutController).catch(() => null),
+      ]);
+    }
     timeoutController.abort();
+    this.#isClosed = true;
     process.off("exit", this.#onExit);
     openFiles.delete(this);
     const isStuck = this.#writePromise !== null;
@@ -199,8 +232,7 @@ export class LogFile implements LogDestination {
       try {
         if (this.#shouldReopen || monotonicMs() >= this.#lastPathCheckMs + pathCheckIntervalMs)
           await this.#reopenIfReplaced();
-        if (this.#path !== null && this.#isRegularFile && this.#sizeBytes >= this.#rotationThresholdBytes)
-          await this.#rotate(this.#path);
+        if (this.#path !== null && this.#bytesUntilRotation <= 0) await this.#rotate(this.#path);
         await this.#writeBatch();
         this.#reportDroppedLines();
         this.#lastError = null;
@@ -215,8 +247,13 @@ export class LogFile implements LogDestination {
     this.#writePromise = null;
   }
 
+  get #bytesUntilRotation(): number {
+    const canRotate = this.#path !== null && this.#isRegularFile;
+    return canRotate ? this.#rotationThresholdBytes - this.#sizeBytes : Infinity;
+  }
+
   get #hasPendingWork(): boolean {
-    return this.#batch.length > 0 || this.#pendingLines.length > 0 || this.#shouldReopen;
+    return this.bufferedBytes > 0 || this.#shouldReopen;
   }
 
   /**
@@ -246,7 +283,7 @@ export class LogFile implements LogDestination {
   }
 
   async #reopenPath(path: string): Promise<void> {
-    await mkdir(dirname(path), { recursive: true });
+    await mkdir(dirname(path), { recursive: true, mode: directoryMode });
     const previousFd = this.#fd;
     this.#fd = await openFile(path, "a", fileMode);
     this.#sizeBytes = (await statFd(this.#fd)).size;
@@ -255,21 +292,28 @@ export class LogFile implements LogDestination {
   }
 
   async #writeBatch(): Promise<void> {
-    if (this.#batch.length === 0) this.#batch = this.#takeBatch();
+    if (this.#batch.length === 0)
+      this.#batch = this.#takeBatch(Math.min(this.#batchLimitBytes, this.#bytesUntilRotation));
+    const [batchBytes, startMs] = [this.#batch.length, monotonicMs()];
     while (this.#batch.length > 0) {
       const { bytesWritten } = await writeBytes(this.#fd, this.#batch);
       this.#sizeBytes += bytesWritten;
       this.#batch = this.#batch.subarray(bytesWritten);
+      this.#writeCount++;
     }
+    this.#batchLimitBytes =
+      monotonicMs() - startMs < slowWriteMs ? Math.min(2 * batchBytes, maxBatchBytes) : 0;
   }
 
-  #takeBatch(): Uint8Array {
-    let lineCount = 0;
-    let charCount = 0;
-    while (lineCount < this.#pendingLines.length && charCount < maxBatchChars)
-      charCount += this.#pendingLines[lineCount++].length;
-    this.#bufferedChars -= charCount;
-    return Buffer.from(this.#pendingLines.splice(0, lineCount).join(""));
+  /** Removes the oldest chunks, up to and including the one that exceeds `limitBytes`. */
+  #takeBatch(limitBytes: number): Uint8Array {
+    this.#encodePendingText();
+    let chunkCount = 0;
+    let byteCount = 0;
+    while (chunkCount < this.#chunks.length && byteCount <= Math.max(0, limitBytes))
+      byteCount += this.#chunks[chunkCount++].length;
+    this.#chunkBytes -= byteCount;
+    return Buffer.concat(this.#chunks.splice(0, chunkCount));
   }
 
   /**
@@ -305,12 +349,14 @@ export class LogFile implements LogDestination {
   }
 
   #dropPendingLines(): void {
-    this.#droppedLineCount +=
-      this.#pendingLines.length + this.#batch.filter((byte) => byte === newlineByte).length;
-    this.#pendingLines = [];
-    this.#bufferedChars = 0;
+    this.#countDroppedLines(countLines(this.#batch) + countLines(this.#takeBatch(Infinity)));
     this.#batch = new Uint8Array(0);
     this.#shouldReopen = false;
+  }
+
+  #countDroppedLines(count: number): void {
+    this.#droppedLineCount += count;
+    if (count > 0) this.#options.onLinesDropped?.(count);
   }
 
   #reportDroppedLines(): void {
@@ -334,7 +380,8 @@ export class LogFile implements LogDestination {
       while (!isBatchWritten() && monotonicMs() < deadlineMs) Atomics.wait(sleepBuffer, 0, 0, 1);
       // If the batch is still unwritten, the disk may be hung and a synchronous write could block forever.
       if (this.#isRegularFile && !isBatchWritten()) this.#dropPendingLines();
-      writeAllSync(this.#fd, this.#pendingLines.join(""));
+      this.#batch = this.#takeBatch(Infinity);
+      writeAllSync(this.#fd, this.#batch);
     } catch (error) {
       this.#reportErrorOnce(getErrorMessage(error));
       this.#dropPendingLines();
@@ -345,7 +392,7 @@ export class LogFile implements LogDestination {
   /** Writes a line synchronously during process exit, when no other write is in progress. */
   #writeAtExit(line: string): void {
     try {
-      writeAllSync(this.#fd, line);
+      writeAllSync(this.#fd, Buffer.from(line));
     } catch {
       // There is nowhere left to report the error.
     }
@@ -358,8 +405,14 @@ function ignoreNotFound(error: unknown): null {
   return null;
 }
 
-function writeAllSync(fd: number, text: string): void {
-  for (let remainingBytes: Uint8Array = Buffer.from(text); remainingBytes.length > 0;)
+function countLines(bytes: Uint8Array): number {
+  let count = 0;
+  for (let i = bytes.indexOf(newlineByte); i >= 0; i = bytes.indexOf(newlineByte, i + 1)) count++;
+  return count;
+}
+
+function writeAllSync(fd: number, bytes: Uint8Array): void {
+  for (let remainingBytes = bytes; remainingBytes.length > 0;)
     remainingBytes = remainingBytes.subarray(writeSync(fd, remainingBytes));
 }
 

@@ -168,7 +168,11 @@ function sampleServerOptions(
     linearizableReads: sampler.pickFlag("linearizableReads", false),
     traceMask: () => traceMask,
     auditLog: sampler.pickFlag("audit.enable", false)
-      ? { serverUser: "zookeeper", write: () => undefined }
+      ? {
+          serverUser: "zookeeper",
+          backlogBytes: sampler.pickMode("slowAuditDisk") ? Infinity : 0,
+          write: () => undefined,
+        }
       : null,
   };
 }

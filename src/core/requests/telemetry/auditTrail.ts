@@ -35,6 +35,9 @@ interface AuditedRequestBody {
   acl: readonly ACL[] | null | undefined;
   /** Create modes by path, for a multi. */
   readonly modeByPath: Map<string, string>;
+  /** For a multi, the number of operations and the total length of their paths. */
+  opCount: number;
+  opPathsLength: number;
   /** Whether the entire body was decoded. */
   isComplete: boolean;
 }
@@ -53,6 +56,11 @@ const createModeNames: Readonly<Record<number, string>> = {
 /** Names of operations in the audit log, or null for those that are not audited. */
 const auditNameByOpCode = new OpCodeTable<string | null>(({ auditName }) => auditName, null);
 
+/** Returns whether requests of this type have an audit entry. */
+export function isAudited(type: number): boolean {
+  return auditNameByOpCode.get(type) !== null;
+}
+
 /**
  * Decodes the audited fields of a write, or returns null if the request type is not audited. `reader` must be
  * positioned at the start of the body and is not advanced. As in ZooKeeper, a truncated body yields the
@@ -68,6 +76,8 @@ function readAuditedBody(type: number, reader: JuteReader): AuditedRequestBody |
     mode: null,
     acl: undefined,
     modeByPath: new Map(),
+    opCount: 0,
+    opPathsLength: 0,
     isComplete: false,
   };
   const start = reader.position;
@@ -110,20 +120,23 @@ function readAuditedFields(body: AuditedRequestBody, reader: JuteReader): void {
       reader.readInt();
       return;
     case OpCode.multi:
-      readCreateModes(body.modeByPath, reader);
+      readMultiFields(body, reader);
       return;
     default:
   }
 }
 
 /**
- * Reads the create modes in a multi, by requested path. As in ZooKeeper, no mode is logged for TTL nodes, or
- * for sequential nodes, whose final path differs from the requested path.
+ * Reads the size of a multi, and its create modes by requested path. As in ZooKeeper, no mode is logged for
+ * TTL nodes, or for sequential nodes, whose final path differs from the requested path.
  */
-function readCreateModes(modeByPath: Map<string, string>, reader: JuteReader): void {
-  for (const { type, record } of readMultiOps(reader) ?? [])
+function readMultiFields(body: AuditedRequestBody, reader: JuteReader): void {
+  for (const { type, record } of readMultiOps(reader) ?? []) {
+    body.opCount++;
+    body.opPathsLength += record.path?.length ?? 0;
     if (type === OpCode.create || type === OpCode.create2 || type === OpCode.createContainer)
-      modeByPath.set(record.path ?? "", createModeNames[record.flags]);
+      body.modeByPath.set(record.path ?? "", createModeNames[record.flags]);
+  }
 }
 
 /** A client's write whose transaction is not committed yet. */
@@ -131,6 +144,14 @@ interface AuditedRequest {
   readonly cxid: number;
   readonly client: Pick<AuditFields, "session" | "user" | "ip">;
   readonly body: AuditedRequestBody;
+}
+
+/** Approximate size of a line in the audit file, excluding the user and the path. */
+const entryOverheadBytes = 170;
+
+function estimateEntryBytes({ client, body }: AuditedRequest): number {
+  const bytesPerEntry = entryOverheadBytes + (client.user?.length ?? 0);
+  return Math.max(1, body.opCount) * bytesPerEntry + (body.path?.length ?? body.opPathsLength);
 }
 
 const ephemeralDeletionOperation = "ephemeralZNodeDeletionOnSessionCloseOrExpire";
@@ -149,12 +170,23 @@ export class AuditTrail {
   readonly #pendingBySession = new Map<bigint, AuditedRequest[]>();
   /** The entries since `hold`, or null if entries are written immediately. */
   #heldEntries: Parameters<AuditLog["write"]>[] | null = null;
+  #inFlightBytes = 0;
 
   constructor(log: AuditLog, { options, tree, role }: ServerState) {
     this.#log = log;
     this.#access = options.access;
     this.#tree = tree;
     this.#isLearner = role.kind === "learner";
+  }
+
+  /** See `AuditLog.backlogBytes`. */
+  get backlogBytes(): number {
+    return this.#log.backlogBytes;
+  }
+
+  /** Estimated size of the entries that the in-flight writes will produce. */
+  get inFlightBytes(): number {
+    return this.#inFlightBytes;
   }
 
   hold(): void {
@@ -194,6 +226,7 @@ export class AuditTrail {
     }
     // Do not track a malformed request on a learner, because the leader may never respond to it.
     if (this.#isLearner && !body.isComplete) return;
+    this.#inFlightBytes += estimateEntryBytes(request);
     const pending = this.#pendingBySession.get(sessionId);
     if (pending === undefined) this.#pendingBySession.set(sessionId, [request]);
     else pending.push(request);
@@ -204,6 +237,7 @@ export class AuditTrail {
    */
   onCommit({ op, clientId, cxid, requestType, localError, connection }: Proposal): void {
     if (op.type === OpCode.closeSession) {
+      this.#untrack(this.#pendingBySession.get(clientId) ?? []);
       this.#pendingBySession.delete(clientId);
       return this.#logSessionClose(clientId, op.record?.paths2Delete ?? []);
     }
@@ -228,9 +262,14 @@ export class AuditTrail {
     if (pending === undefined || index < 0) return null;
     // Transactions arrive in request order, so earlier pending requests produced no transaction and can be
     // dropped.
-    const request = pending.splice(0, index + 1)[index];
+    const requests = pending.splice(0, index + 1);
+    this.#untrack(requests);
     if (pending.length === 0) this.#pendingBySession.delete(sessionId);
-    return request;
+    return requests[index];
+  }
+
+  #untrack(requests: readonly AuditedRequest[]): void {
+    for (const request of requests) this.#inFlightBytes -= estimateEntryBytes(request);
   }
 
   #logFailure(request: AuditedRequest): void {

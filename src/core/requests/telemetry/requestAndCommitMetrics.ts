@@ -52,7 +52,7 @@ export class RequestRecorder {
   readonly #commitMetrics: CommitMetrics | null;
   /** Null unless this server is a leader. */
   readonly #ackSampler: AckLatencySampler | null;
-  readonly #auditTrail: AuditTrail | null;
+  readonly auditTrail: AuditTrail | null;
   /**
    * Counts since the last `flush`: all requests, requests that came from the throttler queue or a learner,
    * and writes.
@@ -93,7 +93,7 @@ export class RequestRecorder {
       role.kind === "leader"
         ? new AckLatencySampler(metrics, clock, ackLoggingFrequency, lastProcessedZxid)
         : null;
-    this.#auditTrail = createAuditTrail(state);
+    this.auditTrail = createAuditTrail(state);
     this.slowLog = new SlowRequestLog(state);
     // Flush the counts of the previous recorder. A new recorder is created whenever the server changes roles.
     metrics.onBeforeRead?.();
@@ -121,7 +121,7 @@ export class RequestRecorder {
     reader: JuteReader,
     isDecodable: boolean,
   ): void {
-    if (this.#auditTrail !== null) this.#auditTrail.trackRequest(connection, xid, type, reader, isDecodable);
+    if (this.auditTrail !== null) this.auditTrail.trackRequest(connection, xid, type, reader, isDecodable);
   }
 
   /** Records a proposal made by this server, which occupies `bytes` bytes in the log. */
@@ -163,16 +163,16 @@ export class RequestRecorder {
 
   /** Holds back the audit entries of transactions that may not be committed, until `releaseAuditLog`. */
   holdAuditLog(): void {
-    this.#auditTrail?.hold();
+    this.auditTrail?.hold();
   }
 
   releaseAuditLog(): void {
-    this.#auditTrail?.release();
+    this.auditTrail?.release();
   }
 
   /** Records a committed transaction before it is applied to the tree. */
   recordCommit(proposal: Proposal): void {
-    if (this.#auditTrail !== null) this.#auditTrail.onCommit(proposal);
+    if (this.auditTrail !== null) this.auditTrail.onCommit(proposal);
   }
 
   /**

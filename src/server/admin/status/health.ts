@@ -13,6 +13,7 @@ import {
 import { getRoleName } from "../../../core/metrics/serverView.ts";
 import type { MemoryState } from "../../../core/requests/limits/lowMemory.ts";
 import { monotonicMs, wallMs } from "../../../node/realTime.ts";
+import type { AuditStatus } from "../../log/auditLog.ts";
 import type { ServerContext } from "../../runtime/context.ts";
 import type { DisconnectTracker } from "../../runtime/disconnectTracker.ts";
 import type { UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
@@ -37,6 +38,7 @@ export interface HealthSources {
   };
   readonly unlistedObserver?: { readonly waitingReason: string | null } | undefined;
   readonly disk: { readonly pendingSyncMs: number; readonly slowSyncs?: readonly SlowSync[] };
+  readonly auditLog?: { readonly status: AuditStatus | null } | null;
   /** Tells when the connection to another member was lost, if it has not voted since. */
   readonly electionHistory?: { getMsSinceLoss(sid: bigint): number | null };
   readonly memoryMonitor: { readonly state: MemoryState; getUsageByLimit(): UsageByLimit };
@@ -121,6 +123,7 @@ export function getReadiness(sources: HealthSources, isPublic = false): HealthRe
     wallMs: wallMs(),
     lastRejection: sources.clients.lastRejection ?? null,
     slowSyncs: sources.disk.slowSyncs ?? [],
+    auditStatus: sources.auditLog?.status ?? null,
     connectivity: inputs.connectivity,
     falseAlarm: stateMachines.peer?.falseAlarm ?? null,
     highSequence: stateMachines.core?.prep.sequenceLimit.findHighestCounter() ?? null,

@@ -7,6 +7,7 @@ import {
   type FalseAlarm,
 } from "../../../core/metrics/healthChecks.ts";
 import { maxSequence } from "../../../core/requests/writes/sequenceLimit.ts";
+import type { AuditStatus } from "../../log/auditLog.ts";
 import { describeDisconnect, type DisconnectCode } from "../../runtime/disconnects.ts";
 import { loopWindowMs, minLoopDisconnects, type ReconnectLoop } from "../../runtime/disconnectTracker.ts";
 
@@ -19,6 +20,8 @@ export const warningCodes = [
   "leader_timeout_raised",
   "client_reconnecting",
   "sequence_high",
+  "audit_slow",
+  "audit_incomplete",
 ] as const;
 export type WarningCode = (typeof warningCodes)[number];
 
@@ -50,6 +53,7 @@ export interface WarningInputs {
   readonly lastRejection: ClientRejection | null;
   /** The last `minSlowSyncs` slow syncs, oldest first. */
   readonly slowSyncs: readonly SlowSync[];
+  readonly auditStatus: AuditStatus | null;
   readonly connectivity: Connectivity | null;
   readonly falseAlarm: FalseAlarm | null;
   /** See `SequenceLimit.findHighestCounter`. */
@@ -61,6 +65,8 @@ export interface WarningInputs {
 const recentMs = 60_000;
 /** Fewer slow syncs than this are a hiccup rather than a slow disk. */
 export const minSlowSyncs = 3;
+/** A burst of entries causes a shorter backlog even on a fast disk. */
+const minAuditBehindMs = 2000;
 /** The same period as in the alert ZooKeeperCertificateEnds. */
 const certificateWarningMs = 14 * 86_400_000;
 
@@ -101,6 +107,22 @@ export function getHealthWarnings(inputs: WarningInputs): HealthWarning[] {
         text: `the certificate that the running server presents to ${audience} expires at ${new Date(expiryMs).toISOString()}`,
       });
   }
+  return warnings.concat(getAuditWarnings(inputs));
+}
+
+function getAuditWarnings({ auditStatus, monotonicMs }: WarningInputs): HealthWarning[] {
+  if (auditStatus === null) return [];
+  const { behindSinceMs, isFailing, lastLossMs } = auditStatus;
+  const warnings: HealthWarning[] = [];
+  if (behindSinceMs !== null && monotonicMs - behindSinceMs >= minAuditBehindMs)
+    warnings.push({ code: "audit_slow", text: "the disk of the audit file is slow, which can delay writes" });
+  const lossAgeMs = monotonicMs - (lastLossMs ?? -Infinity);
+  const problems = [
+    ...(isFailing ? ["cannot be written"] : []),
+    ...(lossAgeMs < recentMs ? [`lost entries ${Math.round(lossAgeMs / 1000)} s ago`] : []),
+  ];
+  if (problems.length > 0)
+    warnings.push({ code: "audit_incomplete", text: `the audit file ${problems.join(", and ")}` });
   return warnings;
 }
 

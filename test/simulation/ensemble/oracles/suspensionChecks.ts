@@ -39,9 +39,12 @@ export class SuspensionChecks {
   }
 
   /** Returns an audit log that accepts entries only while the member serves. Others may be uncommitted. */
-  createAuditLog(isServing: () => boolean): AuditLog {
+  createAuditLog(isServing: () => boolean, getBacklogBytes: () => number): AuditLog {
     return {
       serverUser: "zookeeper",
+      get backlogBytes() {
+        return getBacklogBytes();
+      },
       write: (line) => {
         if (!isServing()) this.#reportViolation(`wrote an audit entry between two roles: ${line}`);
       },

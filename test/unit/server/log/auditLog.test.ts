@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -34,20 +34,20 @@ describe("AuditFile", () => {
   const readSequenceNumbers = (name: string): number[] =>
     [...readFileSync(join(dir, name), "utf8").matchAll(/: n=(\d+)$/gm)].map(([, n]) => Number(n));
 
-  it("rotates at maxFileBytes and retains ten rotated files", async () => {
+  it("rotates at maxFileBytes and retains 50 rotated files", async () => {
     const warnings: string[] = [];
-    for (let i = 0; i < 15; i++) {
+    for (let i = 0; i < 55; i++) {
       // Each batch of lines fills a file.
       const auditFile = new AuditFile(file, createRecordingLogger(warnings), { maxFileBytes: 100 });
       auditFile.write("INFO", `n=${i * 2}`);
       auditFile.write("ERROR", `n=${i * 2 + 1}`);
       await auditFile.close();
     }
-    const rotatedFiles = Array.from({ length: 10 }, (_, i) => `audit.log.${i + 1}`);
+    const rotatedFiles = Array.from({ length: 50 }, (_, i) => `audit.log.${i + 1}`);
     expect(readdirSync(dir).toSorted()).to.deep.equal(["audit.log", ...rotatedFiles].toSorted());
     const allNumbers = [...rotatedFiles.toReversed(), "audit.log"].flatMap(readSequenceNumbers);
     expect(allNumbers).to.deep.equal(
-      Array.from({ length: allNumbers.length }, (_, i) => 30 - allNumbers.length + i),
+      Array.from({ length: allNumbers.length }, (_, i) => 110 - allNumbers.length + i),
     );
     expect(warnings).to.deep.equal([]);
   });
@@ -55,7 +55,7 @@ describe("AuditFile", () => {
   it("keeps writing to the current file if rotation fails", async () => {
     const warnings: string[] = [];
     // Make the oldest rotated file a non-empty directory, so that it cannot be removed.
-    mkdirSync(join(dir, "audit.log.10", "full"), { recursive: true });
+    mkdirSync(join(dir, "audit.log.50", "full"), { recursive: true });
     const auditFile = new AuditFile(file, createRecordingLogger(warnings), { maxFileBytes: 1 });
     for (let i = 0; i < 3; i++) auditFile.write("INFO", `n=${i}`);
     await auditFile.close();
@@ -65,15 +65,30 @@ describe("AuditFile", () => {
   });
 
   it("reports how many lines were dropped because the queue was full", async () => {
+    let lostCount = 0;
     const warnings: string[] = [];
-    const auditFile = new AuditFile(file, createRecordingLogger(warnings), { maxBufferedChars: 200 });
+    const auditFile = new AuditFile(file, createRecordingLogger(warnings), {
+      maxBufferedBytes: 200,
+      onLinesDropped: (count) => (lostCount += count),
+    });
     for (let i = 0; i < 50; i++) auditFile.write("INFO", `n=${i}`);
     await auditFile.close();
     const writtenNumbers = readSequenceNumbers("audit.log");
     expect(writtenNumbers.length).to.be.within(1, 10);
+    expect(lostCount).to.equal(50 - writtenNumbers.length);
     expect(warnings).to.deep.equal([
       `audit.file ${file}: ${50 - writtenNumbers.length} lines were lost because the disk was too slow`,
     ]);
+  });
+
+  it("stores a burst of entries that exceeds the buffer of the server log", async () => {
+    const auditFile = new AuditFile(file, createRecordingLogger([]));
+    const count = 30_000;
+    for (let i = 0; i < count; i++) auditFile.write("INFO", `${"x".repeat(1000)}: n=${i}`);
+    await auditFile.close();
+    const names = readdirSync(dir).toSorted().toReversed();
+    expect(names.flatMap(readSequenceNumbers)).to.deep.equal(Array.from({ length: count }, (_, i) => i));
+    for (const name of names) expect(statSync(join(dir, name)).size).to.be.below(10.1 * 1024 * 1024);
   });
 
   it("does not blame a slow disk for lines that a full disk rejected", async function () {

@@ -6,6 +6,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   truncateSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -79,6 +80,25 @@ describe("LogFile", () => {
       "line 5",
     ]);
   });
+
+  for (const [umask, fileMode, directoryMode] of [
+    [0o022, 0o640, 0o750],
+    [0o002, 0o660, 0o770],
+  ])
+    it(`gives other users no access, and keeps the group access of umask 0${umask.toString(8)}`, async function () {
+      skipUnless(this, "fileModes");
+      const previousUmask = process.umask(umask);
+      try {
+        const options = { name: "", onError: (): void => undefined, maxFileBytes: 1 };
+        const nextFile = new LogFile(join(dir, "new", "log"), options);
+        for (const line of ["first\n", "second\n"]) nextFile.write(line);
+        await nextFile.close();
+      } finally {
+        process.umask(previousUmask);
+      }
+      const modes = ["new", "new/log", "new/log.1"].map((name) => statSync(join(dir, name)).mode & 0o777);
+      expect(modes).to.deep.equal([directoryMode, fileMode, fileMode]);
+    });
 
   it("recreates the file after it is deleted", async function () {
     skipUnless(this, "posix");

@@ -10,7 +10,7 @@ import { createLeaderRole } from "../../../../harness/leaderRole.ts";
 /** Creates a server with audit logging enabled. `lines` collects the audit log output. */
 function createAuditedServer(options: HarnessOptions = {}): { harness: CoreHarness; lines: string[] } {
   const lines: string[] = [];
-  const auditLog = { serverUser: "zk", write: (line: string) => void lines.push(line) };
+  const auditLog = { serverUser: "zk", backlogBytes: 0, write: (line: string) => void lines.push(line) };
   return { harness: new CoreHarness({ ...options, auditLog }), lines };
 }
 

@@ -3,12 +3,14 @@ import {
   getHealthWarnings,
   type WarningInputs,
 } from "../../../../../src/server/admin/status/healthWarnings.ts";
+import type { AuditStatus } from "../../../../../src/server/log/auditLog.ts";
 
 const dayMs = 86_400_000;
 const healthyInputs: WarningInputs = {
   monotonicMs: 100_000,
   wallMs: 0,
   highSequence: null,
+  auditStatus: null,
   lastRejection: { timeMs: 0, limit: "maxCnxns" },
   slowSyncs: [10_000, 98_000, 99_000].map((timeMs) => ({ timeMs, elapsedMs: 1300 })),
   connectivity: {
@@ -27,11 +29,27 @@ describe("getHealthWarnings", () => {
     expect(getHealthWarnings(healthyInputs)).to.deep.equal([]);
   });
 
+  it("reports an audit file that stays behind, returns errors or has recently lost entries", () => {
+    const getTexts = (status: Partial<AuditStatus>): string[] => {
+      const auditStatus = { isFailing: false, lastLossMs: null, behindSinceMs: null, ...status };
+      return getHealthWarnings({ ...healthyInputs, auditStatus }).map(({ code, text }) => `${code}: ${text}`);
+    };
+    expect(getTexts({ behindSinceMs: 99_000, lastLossMs: 10_000 })).to.deep.equal([]);
+    expect(getTexts({ behindSinceMs: 90_000, lastLossMs: 95_000 })).to.deep.equal([
+      "audit_slow: the disk of the audit file is slow, which can delay writes",
+      "audit_incomplete: the audit file lost entries 5 s ago",
+    ]);
+    expect(getTexts({ isFailing: true })).to.deep.equal([
+      "audit_incomplete: the audit file cannot be written",
+    ]);
+  });
+
   it("reports recent rejections, repeated slow fsyncs, missing voters, a false alarm and an expiring certificate", () => {
     const warnings = getHealthWarnings({
       monotonicMs: 100_000,
       wallMs: 2 * dayMs,
       highSequence: null,
+      auditStatus: null,
       lastRejection: { timeMs: 95_000, limit: "maxCnxns" },
       slowSyncs: [97_000, 98_000, 99_000].map((timeMs) => ({ timeMs, elapsedMs: 1300 })),
       connectivity: {
