@@ -28,9 +28,22 @@ export function forceExit(exitCode: number): void {
   }
 }
 
-/** Exits without waiting for DNS lookups. They cannot be canceled, and take 10 s or more during an outage. */
+let hasBlockedThread = false;
+
+/** Tells `exitProcess` that an operation on the thread pool was abandoned, and may never complete. */
+export function markThreadBlocked(): void {
+  hasBlockedThread = true;
+}
+
+/**
+ * Exits without waiting for abandoned operations or DNS lookups. Lookups cannot be canceled, and take 10 s or
+ * more during an outage.
+ */
 export function exitProcess(exitCode: number): never {
-  if (process.getActiveResourcesInfo().some((name) => /^Get(Addr|Name)InfoReqWrap$/.test(name)))
+  if (
+    hasBlockedThread ||
+    process.getActiveResourcesInfo().some((name) => /^Get(Addr|Name)InfoReqWrap$/.test(name))
+  )
     process.on("exit", forceExit);
   process.exit(exitCode);
 }

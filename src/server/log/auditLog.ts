@@ -23,7 +23,7 @@ const auditLoggerName = "audit.Slf4jAuditLogger";
  */
 const maxBufferedBytes = 128 * 1024 * 1024;
 
-/** ZooKeeper's ten files hold only 600,000 entries, so one large import would delete its own first entries. */
+/** ZooKeeper's ten files hold only 600,000 entries, so a large import would lose its first entries. */
 const maxRotatedFiles = 50;
 
 /** The state of the audit file, for health warnings. Times are on the monotonic clock. */

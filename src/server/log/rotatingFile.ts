@@ -14,6 +14,7 @@ import {
 import { mkdir } from "node:fs/promises";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
+import { markThreadBlocked } from "../../node/forceExit.ts";
 import { delay, monotonicMs, setTimeout } from "../../node/realTime.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { createPatternLayout } from "./logbackPattern.ts";
@@ -34,7 +35,7 @@ export interface RotatingFileConfig {
   readonly rotatedPattern: string | null;
 }
 
-/** Maximum size of the lines buffered while the disk is slow or full. Further lines are dropped and counted. */
+/** Maximum size of the buffer while the disk is slow or full. Further lines are dropped and counted. */
 const defaultMaxBufferedBytes = 16 * 1024 * 1024;
 /** Lines are encoded in chunks of this size, which need less memory than strings and are outside the heap. */
 const chunkChars = 64 * 1024;
@@ -224,7 +225,8 @@ export class LogFile implements LogDestination {
     const isStuck = this.#writePromise !== null;
     if (isStuck) this.#dropPendingLines();
     this.#reportDroppedLines();
-    if (!isStuck) await closeFile(this.#fd);
+    if (isStuck) markThreadBlocked();
+    else await closeFile(this.#fd);
   }
 
   async #writeAll(): Promise<void> {

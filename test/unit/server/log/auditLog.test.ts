@@ -1,4 +1,4 @@
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -99,6 +99,28 @@ describe("AuditFile", () => {
     await auditFile.close();
     expect(warnings[0]).to.include("ENOSPC");
     expect(warnings.at(-1)).to.include("1 lines were lost because they could not be written");
+  });
+
+  it("counts the entries of a hung disk as lost at shutdown, and lets the process exit", function () {
+    skipUnless(this, "linux");
+    this.timeout(90_000);
+    execFileSync("mkfifo", [file]);
+    const toUrl = (path: string): string =>
+      JSON.stringify(new URL(`../../../../src/${path}`, import.meta.url));
+    const script = `
+      import { openSync } from "node:fs";
+      import { exitProcess } from ${toUrl("node/forceExit.ts")};
+      import { AuditFile } from ${toUrl("server/log/auditLog.ts")};
+      openSync(${JSON.stringify(file)}, "r+");
+      const file = new AuditFile(${JSON.stringify(file)}, console);
+      file.write("INFO", "x".repeat(4_000_000));
+      await file.close();
+      exitProcess(7);`;
+    const args = ["--import=tsx", "--input-type=module", "--eval", script];
+    const options = { encoding: "utf8", timeout: 60_000, killSignal: "SIGKILL" } as const;
+    const { status, stderr } = spawnSync(process.execPath, args, options);
+    expect(status).to.equal(7);
+    expect(stderr).to.include("1 lines were lost");
   });
 
   it("flushes pending lines when the process exits abruptly", () => {
