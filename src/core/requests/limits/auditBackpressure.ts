@@ -30,8 +30,8 @@ interface DelayedRequests {
 }
 
 /**
- * Delays the writes of this server's clients while the audit log is behind. A connection's later requests wait
- * behind its write, except for pings, which keep the session alive. Delayed frames have not entered the
+ * Delays the writes of this server's clients while the audit log is behind. A connection's later requests
+ * wait behind its write, except for pings, which keep the session alive. Delayed frames have not entered the
  * pipeline, so they count toward none of its limits and cannot delay other connections.
  *
  * DIFFERS: ZooKeeper writes audit entries on the thread that applies transactions, which blocks while the

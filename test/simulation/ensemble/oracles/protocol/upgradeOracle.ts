@@ -20,8 +20,11 @@ export function checkUpgrade(
   const server = member.process.core;
   const { session, sessionId } = connection;
   const isLocal = session?.local === true && !session.closing && connection.phase === "open";
+  const receivedBytes = server?.metrics.counters.bytesReceivedCount.value;
   deliver();
   if (!isLocal || server === null || server.stopped || connection.stale || frame.length < 8) return;
+  // A frame that waits for the audit log is counted, and checked, when it is delivered again.
+  if (server.metrics.counters.bytesReceivedCount.value === receivedBytes) return;
   const { role, options, throttleQueue } = server;
   // A throttled request runs in a later step, and a leader's eager ACL check precedes the upgrade.
   if (throttleQueue.isEnabled || (role.kind === "leader" && options.enableEagerAclCheck)) return;
