@@ -6,12 +6,16 @@ import type { AccessGuard } from "../../server/admin/auth.ts";
 import { identifyCaller } from "../../server/admin/forwardedHeaders.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
 import { rejectWebSocket } from "../../server/admin/http/requestChecks.ts";
+import { isCertificateRequired } from "../../server/admin/status/dataAccess.ts";
 import type { ClientStream } from "../../server/net/clientSocket.ts";
 import type { PeerCertificates } from "../../server/tls/certificateVerifier.ts";
 import type { WebSocketPeer } from "./feedAccess.ts";
 import { FeedHub } from "./feedConnections.ts";
 import { ReadOnlyFilter } from "./readOnlyFilter.ts";
 
+const missingCertificateMessage =
+  "the client port requires a certificate, so a WebSocket does too; connect over HTTPS with a certificate " +
+  "that ssl.trustStore accepts, or run zabra console with that certificate";
 const lengthPrefixBytes = 4;
 /** WebSocket close codes (RFC 6455). */
 const normalClosureCode = 1000;
@@ -176,6 +180,9 @@ export class WebSocketRouter {
       error = "",
       isDenied,
     } = await this.#accessGuard.certificateAuthenticator.authenticate(certificates, caller.clientAddress);
+    const { config } = this.#context;
+    if (identities.length === 0 && isCertificateRequired(config) && config.admin?.openToAnyone !== true)
+      return rejectWebSocket(socket, 403, missingCertificateMessage);
     const peer = { caller, certificates, certificateIds: identities };
     if (request.url?.startsWith("/console/") === true)
       return this.#consoleServer.handleUpgrade(request, socket, head, (webSocket) =>

@@ -97,7 +97,7 @@ function hasScheme(ids: readonly AuthId[], scheme: string): boolean {
 }
 
 /** Returns true if the only client port is a TLS port that rejects clients without a certificate. */
-function isCertificateRequired({ network, tls }: ServerConfig): boolean {
+export function isCertificateRequired({ network, tls }: ServerConfig): boolean {
   return (
     network.clientAddress === null &&
     network.secureClientAddress !== null &&

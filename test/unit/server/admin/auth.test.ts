@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { hostname } from "node:os";
 import { text as textOf } from "node:stream/consumers";
 import { expect } from "chai";
+import { openRawWebSocketClient } from "../../../console/webSocketClient.ts";
 import { createCertificate } from "../../../harness/certificates.ts";
 import type { HttpResponse } from "../../../harness/httpClient.ts";
 import {
@@ -195,6 +196,7 @@ describe("AdminServer access control", () => {
       "secureClientPortAddress=127.0.0.1",
       "ssl.keyStore.location=<DIR>/own.pem",
       "ssl.trustStore.location=<DIR>/ca.pem",
+      "zabra.console=true",
     ];
     server = await AdminTestServer.start(
       settings,
@@ -204,6 +206,11 @@ describe("AdminServer access control", () => {
     expect(await readError(requestSnapshot({ authorization: "ip" }))).to.include(
       "the client port requires authentication",
     );
+    const outcome = await openRawWebSocketClient(server.adminPort).then(
+      ({ client }) => client.close(),
+      String,
+    );
+    expect(outcome).to.include("403").and.include("requires a certificate");
   });
 
   it("rejects remote clients even with skipACL=yes", async () => {
