@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join, resolve } from "node:path";
+import { dataDirMode, dataFileMode } from "../node/fileAccess.ts";
 import { clearTimeout, delay, setTimeout } from "../node/realTime.ts";
 import { escapePath } from "../server/config/zooCfgParser.ts";
 import { checkPortOverlap } from "../server/net/portListener.ts";
@@ -183,7 +184,7 @@ async function prepareMember(
   { clientHost, consolePorts }: MemberAddresses,
 ): Promise<MemberSpec> {
   const memberDir = join(resolve(dataDir), String(sid));
-  await mkdir(memberDir, { recursive: true });
+  await mkdir(memberDir, { recursive: true, mode: dataDirMode });
   const configLines = [
     `dataDir=${escapePath(memberDir)}`,
     `clientPort=${port + sid - 1}`,
@@ -201,8 +202,8 @@ async function prepareMember(
     configLines.push(
       `server.${i + 1}=127.0.0.1:${port + quorumPortOffset + i}:${port + electionPortOffset + i}`,
     );
-  await writeFile(join(memberDir, "myid"), `${sid}\n`);
-  await writeFile(join(memberDir, "zoo.cfg"), `${configLines.join("\n")}\n`);
+  await writeFile(join(memberDir, "myid"), `${sid}\n`, { mode: dataFileMode });
+  await writeFile(join(memberDir, "zoo.cfg"), `${configLines.join("\n")}\n`, { mode: dataFileMode });
   return {
     sid,
     port: port + sid - 1,

@@ -1,11 +1,13 @@
 import { constants, existsSync } from "node:fs";
-import { chown, copyFile, mkdir, readFile, stat, writeFile } from "node:fs/promises";
+import { copyFile, lchown, mkdir, readFile, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { getEpoch } from "../../../protocol/zxidAndHex.ts";
+import { replaceTextFile } from "../../core/storage/atomicFile.ts";
 import { newestLogFileName, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { logHeaderBytes } from "../../core/storage/logFormat.ts";
 import { formatQuarantineDirName } from "../../core/storage/quarantineCorruptData.ts";
 import { fsyncDirectory } from "../../node/durableWrites.ts";
+import { copyFileAccess, dataDirMode, unchangedId } from "../../node/fileAccess.ts";
 import { DirectoryLock } from "../../server/disk/directoryLock.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { rename } from "../../server/disk/platformFileOps.ts";
@@ -167,7 +169,10 @@ export async function applyRepair(
 }
 
 async function createBackupDir(path: string): Promise<string> {
-  await mkdir(path, { recursive: true });
+  await mkdir(path, { recursive: true, mode: dataDirMode });
+  // Repairs often run as root, but the server runs as the owner of the directory.
+  if (process.getuid?.() === 0)
+    await lchown(path, (await stat(dirname(path))).uid, unchangedId).catch(() => undefined);
   await fsyncDirectory(dirname(path));
   return path;
 }
@@ -180,16 +185,11 @@ async function applyStep(step: RepairStep, backupPath: string): Promise<void> {
     return fsyncDirectory(dirname(backupPath));
   }
   if (existsSync(path)) {
-    await copyFile(path, backupPath, constants.COPYFILE_FICLONE);
-    await syncFile(backupPath);
+    const { mode, uid, gid } = await stat(path);
+    await copyFile(path, backupPath, constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL);
+    await syncFile(backupPath, ({ fd }) => copyFileAccess(fd, { mode: mode & 0o770, uid, gid }));
     await fsyncDirectory(dirname(backupPath));
   }
   if (step.kind === "cut") return syncFile(path, (file) => file.truncate(step.length));
-  const tempPath = `${path}.tmp`;
-  await writeFile(tempPath, step.text);
-  // Repairs often run as root, but the server runs as the owner of the directory.
-  const { uid, gid } = await stat(dirname(path));
-  if (process.getuid?.() === 0) await chown(tempPath, uid, gid);
-  await syncFile(tempPath);
-  await rename(tempPath, path);
+  await replaceTextFile(nodeFileSystem, dirname(path), basename(path), step.text);
 }

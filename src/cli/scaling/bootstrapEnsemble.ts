@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
+import { dataDirMode, dataFileMode } from "../../node/fileAccess.ts";
 import { delay, monotonicMs } from "../../node/realTime.ts";
 import {
   backUpConfig,
@@ -63,7 +64,7 @@ export async function bootstrapIfNeeded(
   // Write the member list first. Without it, the new data would be treated as belonging to an ensemble that
   // consists of all servers in zoo.cfg.
   const config = new QuorumConfig([getServer(1n)], bootstrapVersion);
-  mkdirSync(disk.dataDir, { recursive: true });
+  mkdirSync(disk.dataDir, { recursive: true, mode: dataDirMode });
   if (ensemble.isStatic) backUpConfig(configFile, log);
   new DynamicConfigFiles(configFile, 1n, log, ensemble.rewrittenValues, disk.dataDir).saveCommitted(
     config,
@@ -75,7 +76,7 @@ export async function bootstrapIfNeeded(
       "make the directory writable, and keep zoo.cfg in a different directory",
       { code: "DATA_FOLDER" },
     );
-  writeFileSync(join(disk.dataDir, "initialize"), "");
+  writeFileSync(join(disk.dataDir, "initialize"), "", { mode: dataFileMode });
   return { ...ensemble, config, lastSeenConfig: null, isStatic: false };
 }
 

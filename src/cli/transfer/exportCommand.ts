@@ -1,8 +1,9 @@
 import { randomUUID } from "node:crypto";
-import { createWriteStream } from "node:fs";
+import { createWriteStream, open } from "node:fs";
 import { realpath, rm, stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { promisify } from "node:util";
 import { parseConnectStringOrSrv } from "../../client/connectString.ts";
 import { exportLines } from "../../client/subtree/jsonLinesFormat.ts";
 import { withQuotaRoot } from "../../client/subtree/systemPaths.ts";
@@ -10,6 +11,7 @@ import { createZnodeSource } from "../../client/subtree/znodeSource.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
+import { copyFileAccess } from "../../node/fileAccess.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { rename } from "../../server/disk/platformFileOps.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
@@ -152,8 +154,9 @@ async function writeExport(
 
 /**
  * Writes to a temporary file and then renames it, so that a partial export never replaces the target.
- * Preserves symlinks and the mode of an existing file. A new file is readable only by its owner, because ACLs
- * do not protect its contents. Special files such as /dev/null are written directly and never replaced.
+ * Preserves symlinks, and the mode and owner of an existing file. A new file is readable only by its owner,
+ * because ACLs do not protect its contents. Special files such as /dev/null are written directly and never
+ * replaced.
  */
 async function writeToFile(source: Readable, outputPath: string, signal: AbortSignal): Promise<void> {
   const existingStats = await stat(outputPath).catch(() => null);
@@ -162,13 +165,9 @@ async function writeToFile(source: Readable, outputPath: string, signal: AbortSi
   // Use a random suffix, because processes in different containers often have the same PID.
   const tempPath = shouldReplace ? `${targetPath}.${randomUUID()}.tmp` : outputPath;
   try {
-    await pipeline(
-      source,
-      createWriteStream(tempPath, { mode: existingStats?.mode ?? 0o600, flush: shouldReplace }),
-      {
-        signal,
-      },
-    );
+    const fd = await promisify(open)(tempPath, shouldReplace ? "wx" : "w", 0o600);
+    if (shouldReplace && existingStats !== null) await copyFileAccess(fd, existingStats);
+    await pipeline(source, createWriteStream(tempPath, { fd, flush: shouldReplace }), { signal });
     if (shouldReplace) await rename(tempPath, targetPath);
   } catch (error) {
     if (shouldReplace) await rm(tempPath, { force: true });

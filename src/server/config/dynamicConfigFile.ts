@@ -9,6 +9,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { sortInPropertiesOrder } from "../../core/jvm/propertiesOrder.ts";
@@ -21,6 +22,7 @@ import {
   type WarningHandler,
   type WriteFunction,
 } from "../../node/durableWrites.ts";
+import { copyFileAccessSync, dataFileMode } from "../../node/fileAccess.ts";
 import { createFileError, readTextFile, trimBlanks } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -312,8 +314,12 @@ export class DynamicConfigFiles implements ConfigFiles {
     );
   }
 
+  /** A new file gets the access of zoo.cfg, because commands such as `zabra status` read all of them. */
   #replaceFile(file: string, content: string): void {
-    replaceFile(file, Buffer.from(content, "utf8"), (message) => this.#log.warn(message));
+    replaceFile(file, Buffer.from(content, "utf8"), {
+      accessFrom: existsSync(file) ? file : (this.#configFile ?? file),
+      warn: (message) => this.#log.warn(message),
+    });
   }
 
   /**
@@ -374,7 +380,7 @@ function captureError(fn: () => void): unknown {
  */
 export function backUpConfig(configFile: string, log: Pick<Log, "warn">): void {
   try {
-    replaceFile(`${configFile}.bak`, readFileSync(configFile));
+    replaceFile(`${configFile}.bak`, readFileSync(configFile), { accessFrom: configFile });
   } catch (error) {
     log.warn(
       `cannot write ${configFile}.bak (${String(error)}), so reconfigurations will be stored in ` +
@@ -408,6 +414,16 @@ function buildStaticConfig(
   return `${lines.join("")}dynamicConfigFile=${escapePath(dynamicFile)}\n`;
 }
 
+interface ReplaceOptions {
+  /**
+   * The file whose mode and owner the result gets; by default, the replaced file. If it does not exist, the
+   * result is a new data file.
+   */
+  readonly accessFrom?: string;
+  readonly warn?: WarningHandler;
+  readonly write?: WriteFunction;
+}
+
 /**
  * Atomically replaces a file's contents: writes a temporary file, syncs and renames it, and then syncs the
  * directory. If a step fails, the old file remains and the temporary file is removed. The call blocks for a
@@ -416,13 +432,16 @@ function buildStaticConfig(
 export function replaceFile(
   file: string,
   bytes: Uint8Array,
-  warn?: WarningHandler,
-  write?: WriteFunction,
+  { accessFrom = file, warn, write }: ReplaceOptions = {},
 ): void {
   const tempFile = `${file}.tmp`;
   try {
-    const fd = openSync(tempFile, "w");
+    const access = statSync(accessFrom, { throwIfNoEntry: false });
+    // A file that a crash left behind would keep its mode.
+    removeTempFile(tempFile);
+    const fd = openSync(tempFile, "wx", access === undefined ? dataFileMode : 0o600);
     try {
+      if (access !== undefined) copyFileAccessSync(fd, access);
       writeFully(fd, bytes, 0, write);
       fsyncSync(fd);
     } finally {
@@ -441,6 +460,6 @@ function removeTempFile(tempFile: string): void {
   try {
     rmSync(tempFile, { force: true });
   } catch {
-    // The temporary file is never read, and the next write overwrites it.
+    // The temporary file is never read, and the next write removes it.
   }
 }

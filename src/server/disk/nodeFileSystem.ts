@@ -5,8 +5,10 @@ import { promisify } from "node:util";
 import { isDataFile, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { hasErrorCode, type DirectoryEntry, type FileSystem } from "../../core/storage/fileSystem.ts";
 import { fsyncDirectory, type WarningHandler } from "../../node/durableWrites.ts";
+import { dataDirMode } from "../../node/fileAccess.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { setDataFileAccess } from "./dataFileAccess.ts";
 import { NodeFileHandle, reopenForSyncedWrites } from "./nodeFileHandle.ts";
 import { createFileOps } from "./platformFileOps.ts";
 
@@ -150,6 +152,7 @@ export function createFileSystem(warn?: WarningHandler): FileSystem {
         throw createMissingTargetError(path);
       try {
         const fd = await open(path, mode, onRetry);
+        if (mode === "w" || mode === "wx") await setDataFileAccess(fd, path);
         return new NodeFileHandle(fd, isLog && mode !== "r" ? await reopenForSyncedWrites(fd) : null);
       } catch (error) {
         throw await explainOpenError(path, error);
@@ -178,7 +181,7 @@ async function removeFile(path: string): Promise<void> {
  */
 async function ensureDirectory(path: string, warn?: WarningHandler): Promise<void> {
   try {
-    await mkdir(path);
+    await mkdir(path, dataDirMode);
   } catch (error) {
     if (!(await isMissing(path))) return checkIsDirectory(path, error);
     if (hasErrorCode(error, "EEXIST")) throw createDanglingLinkError(path, error);

@@ -2,6 +2,7 @@ import { open } from "node:fs";
 import { rename as renameOnce, unlink } from "node:fs/promises";
 import { promisify } from "node:util";
 import { hasErrorCode, type OpenMode } from "../../core/storage/fileSystem.ts";
+import { dataFileMode } from "../../node/fileAccess.ts";
 import { delay } from "../../node/realTime.ts";
 
 /** Node file operations whose behavior varies by platform. */
@@ -13,7 +14,11 @@ export interface FileOps {
 }
 
 const openFile = promisify(open);
-const nodeFileOps: FileOps = { open: (path, mode) => openFile(path, mode), rename: renameOnce, unlink };
+const nodeFileOps: FileOps = {
+  open: (path, mode) => openFile(path, mode, dataFileMode),
+  rename: renameOnce,
+  unlink,
+};
 
 /** Error codes for too many open files, in the process or system-wide. */
 const tooManyOpenFilesCodes = ["EMFILE", "ENFILE"];

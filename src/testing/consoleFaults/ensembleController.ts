@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { connect } from "node:net";
 import type { FaultCommand, MemberFaultState } from "../../console/messages/faults.ts";
+import { dataFileMode } from "../../node/fileAccess.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { parseSrvrResponse } from "../../util/srvrResponse.ts";
 import type { FaultController } from "./controllerServer.ts";
@@ -53,7 +54,7 @@ class MemberProcess {
   start(faults: MemberFaults): void {
     if (this.isRunning || this.#isTerminated) return;
     const [program, ...args] = this.spec.command;
-    const logFd = openSync(this.spec.logFile, "a");
+    const logFd = openSync(this.spec.logFile, "a", dataFileMode);
     const env = { ...process.env, ZABRA_STAGE: JSON.stringify(faults) };
     // The forked process exits when its parent terminates for any reason.
     const child = fork(program, args, { stdio: ["pipe", logFd, logFd, "ipc"], env });

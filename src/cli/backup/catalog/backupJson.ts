@@ -4,6 +4,7 @@ import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { formatHex, parseHex } from "../../../../protocol/zxidAndHex.ts";
 import { parseLogName, parseSnapshotName } from "../../../core/storage/fileNames.ts";
+import { copyFileAccess, dataFileMode } from "../../../node/fileAccess.ts";
 import { rename } from "../../../server/disk/platformFileOps.ts";
 import { isError } from "../../../util/errorInspection.ts";
 import { findDataDir } from "../../storedData/dataDirLoader.ts";
@@ -116,8 +117,11 @@ export async function writeRecord(dir: string, record: BackupRecord): Promise<vo
   );
   const tempPath = `${getBackupRecordPath(dir)}.${randomUUID()}.tmp`;
   try {
-    await writeFile(tempPath, `${text}\n`);
-    await syncFile(tempPath);
+    const access = await stat(getBackupRecordPath(dir)).catch(() => null);
+    await writeFile(tempPath, `${text}\n`, { mode: dataFileMode });
+    await syncFile(tempPath, async ({ fd }) => {
+      if (access !== null) await copyFileAccess(fd, access);
+    });
     await rename(tempPath, getBackupRecordPath(dir));
   } finally {
     await rm(tempPath, { force: true });

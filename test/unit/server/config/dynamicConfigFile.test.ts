@@ -316,12 +316,12 @@ describe("dynamic configuration files", () => {
       return writeSync(fd, bytes, offset, writableBytes, position);
     };
     const text = Buffer.from("x=1\n".repeat(50));
-    expect(() => replaceFile(file, text, undefined, writeUntilFull)).to.throw("ENOSPC");
+    expect(() => replaceFile(file, text, { write: writeUntilFull })).to.throw("ENOSPC");
     expect(readFileText("zoo.cfg")).to.equal(originalText);
     expect(readdirSync(dir).sort()).to.deep.equal(["myid", "zoo.cfg"]);
     const writeInSmallChunks: WriteFunction = (fd, bytes, offset, length, position) =>
       writeSync(fd, bytes, offset, Math.min(length, 7), position);
-    replaceFile(file, text, undefined, writeInSmallChunks);
+    replaceFile(file, text, { write: writeInSmallChunks });
     expect(readFileText("zoo.cfg")).to.equal(text.toString());
   });
 
