@@ -629,7 +629,7 @@ export const commands = {
     options: {
       file: valueFileOption,
       parents: {
-        ...createFlagOption("create missing parents, with empty values and an open ACL"),
+        ...createFlagOption("create missing parents, with empty values and the same ACL"),
         short: "-p",
       },
       sequential: { ...createFlagOption("append a sequence number to the name"), short: "-s" },

@@ -9,6 +9,7 @@ import { formatPerms, parsePermLetter } from "../../core/auth/aclFormat.ts";
 import { FULL_VERSION } from "../../core/metrics/apacheVersion.ts";
 import { formatJavaDate } from "../../server/admin/fourLetter/javaDate.ts";
 import { getChildPath } from "../../util/znodePaths.ts";
+import { findDigestProblem } from "../arguments/digestAcl.ts";
 import { setZnodeProgress, withProgress } from "../terminal/progress.ts";
 import {
   createUsageError,
@@ -158,6 +159,14 @@ export function parseAcl(text: string, output: Pick<ShellOutput, "warn">): ACL[]
   });
 }
 
+/** DIFFERS: zkCli stores a password that is given in place of its hash, which locks the user out. */
+function parseShellAcl(text: string, output: ShellOutput): ACL[] {
+  const acl = parseAcl(text, output);
+  const problem = findDigestProblem(acl);
+  if (problem !== null) throw new CliError(`${problem.reason}; ${problem.hint}`);
+  return acl;
+}
+
 function parsePerms(text: string, output: Pick<ShellOutput, "warn">): number {
   let perms = 0;
   for (const letter of text) {
@@ -224,7 +233,7 @@ const setAcl: ShellCommand = {
   minArgs: 2,
   argsUsed: 2,
   async run({ session, output, signal }, { args: [path, aclText], options }) {
-    const acl = parseAcl(aclText, output);
+    const acl = parseShellAcl(aclText, output);
     const version = parseInt32(options.get("v") ?? "-1");
     const client = await session.getClient();
     if (!options.has("R")) {
@@ -281,7 +290,7 @@ const createCommand: ShellCommand = {
   async run({ session, output }, { args: [path, data, aclText], options }) {
     const ttl = parseInt64(options.get("t") ?? "");
     const flags = toCreateMode(options, ttl);
-    const acl = aclText === undefined ? openAcl : parseAcl(aclText, output);
+    const acl = aclText === undefined ? openAcl : parseShellAcl(aclText, output);
     const client = await session.getClient();
     const serverPath = client.toServerPath(path, options.has("s"));
     if (options.has("e")) client.mayOwnEphemerals = true;

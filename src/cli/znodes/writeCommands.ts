@@ -1,15 +1,17 @@
+import { ErrorCode } from "../../../protocol/errorCodes.ts";
 import { CreateMode, Perms } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
-import type { ACL } from "../../../protocol/records/client.ts";
+import type { ACL, CreateRequest } from "../../../protocol/records/client.ts";
 import { toServerPath } from "../../client/chroot.ts";
 import { NodeExistsError, NoNodeError } from "../../client/errors.ts";
 import { ignoreError } from "../../client/ignoreError.ts";
-import { openAcl } from "../../client/subtree/batchOps.ts";
+import { creatorAllEntry } from "../../client/subtree/batchOps.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { getParentPath } from "../../util/znodePaths.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
+import { findDigestProblem } from "../arguments/digestAcl.ts";
 import { CliError } from "../shell/errors.ts";
 import type { ShellOutput } from "../shell/output.ts";
 import type { RawClient } from "../shell/rawClient.ts";
@@ -56,7 +58,6 @@ export async function runCreate(args: ArgumentsOf<"create">): Promise<number> {
     );
   const path = checkPath(args.positionals[0], sequential);
   const acl = parseAclOption(args.values.acl);
-  const isRestricted = !acl.some(({ perms, id }) => id.scheme === "world" && perms === Perms.ALL);
   const value = await readValue(args);
   // The input may belong to a loop such as `while read path`, or may be meant as the value.
   if (value === undefined && hasRedirectedInput())
@@ -70,19 +71,11 @@ export async function runCreate(args: ArgumentsOf<"create">): Promise<number> {
     const client = await session.getClient();
     const record = { path: toServerPath(path, client.chroot, sequential), data, acl, flags };
     const create = () => awaitWrite(client.request(OpCode.create2, path, record));
-    const onParentCreated = (parent: string): void => {
-      if (!isRestricted) return;
-      printMessage(
-        `zabra create: the new parent ${escapeInvisible(parent)} has an open ACL, so any client can delete ` +
-          "and replace its children; change it with setAcl in zabra shell",
-      );
-    };
-    const creation = parents ? createWithParents(client, record.path, create, onParentCreated) : create();
+    const creation = parents ? createWithParents(client, record.path, create, acl) : create();
     const response = await creation.catch((error: unknown) => {
       if (!(error instanceof NoNodeError)) throw error;
       const parent = describePath(client, getParentPath(record.path));
-      const hint = isRestricted ? "create it first, with its own --acl" : "add -p to create it";
-      throw new CliError(`${path}: the parent ${parent} does not exist; ${hint}`, {
+      throw new CliError(`${path}: the parent ${parent} does not exist; add -p to create it`, {
         exitCode: ZnodeExitCode.NO_NODE,
       });
     });
@@ -97,6 +90,8 @@ function parseAclOption(text: string): ACL[] {
     throw new ZabraError(`invalid --acl: ${problem}`, "use entries such as world:anyone:r");
   };
   const acl = parseAcl(text, { warn });
+  const problem = findDigestProblem(acl);
+  if (problem !== null) throw new ZabraError(`invalid --acl: ${problem.reason}`, problem.hint);
   return acl.length > 0 ? acl : warn("no entries");
 }
 
@@ -115,14 +110,13 @@ async function createWithParents<Result>(
   client: RawClient,
   serverPath: string,
   create: () => Promise<Result>,
-  onParentCreated: (path: string) => void,
+  acl: ACL[],
 ): Promise<Result> {
   const parent = getParentPath(serverPath);
-  const record = { path: parent, data: emptyValue, acl: openAcl, flags: CreateMode.PERSISTENT };
   const createParent = async (): Promise<void> => {
     const parentPath = describePath(client, parent);
+    const record = buildParentRecord(parent, await chooseParentAcl(client, parent, acl));
     await awaitWrite(client.request(OpCode.create, parentPath, record));
-    onParentCreated(parentPath);
   };
   for (;;) {
     try {
@@ -130,10 +124,47 @@ async function createWithParents<Result>(
     } catch (error) {
       if (!(error instanceof NoNodeError) || parent === "/") throw error;
     }
-    await createWithParents(client, parent, createParent, onParentCreated).catch(
-      ignoreError(NodeExistsError, null),
-    );
+    await createWithParents(client, parent, createParent, acl).catch(ignoreError(NodeExistsError, null));
   }
+}
+
+function buildParentRecord(path: string, acl: ACL[]): CreateRequest {
+  return { path, data: emptyValue, acl, flags: CreateMode.PERSISTENT };
+}
+
+/**
+ * Returns the ACL for a new parent, which decides who can delete and replace its children. That is the
+ * znode's own ACL, with an entry for the creator if the creator could not continue without it.
+ */
+async function chooseParentAcl(client: RawClient, parent: string, acl: ACL[]): Promise<ACL[]> {
+  const isCreateGranted = acl.some(
+    ({ perms, id }) => (perms & Perms.CREATE) !== 0 && (id.scheme === "world" || id.scheme === "auth"),
+  );
+  if (isCreateGranted || !(await isChildDenied(client, parent, acl))) return acl;
+  const extendedAcl = [...acl, creatorAllEntry];
+  if ((await tryCreateWithChild(client, parent, extendedAcl))[0] !== ErrorCode.INVALIDACL) return extendedAcl;
+  throw new CliError(
+    `the new parent ${describePath(client, parent)} would get an ACL that does not let you create its ` +
+      "child; authenticate with --auth or --auth-file, or create the parent first, with its own --acl",
+    { exitCode: ZnodeExitCode.NO_AUTH },
+  );
+}
+
+async function isChildDenied(client: RawClient, parent: string, acl: ACL[]): Promise<boolean> {
+  return (await tryCreateWithChild(client, parent, acl))[1] === ErrorCode.NOAUTH;
+}
+
+/**
+ * Returns the error codes for creating a znode and then a child, because only the server knows whom an ACL
+ * admits. Nothing is created, because the last operation always fails.
+ */
+async function tryCreateWithChild(client: RawClient, path: string, acl: ACL[]): Promise<number[]> {
+  const results = await client.request(OpCode.multi, describePath(client, path), [
+    { type: OpCode.create, record: buildParentRecord(path, acl) },
+    { type: OpCode.create, record: buildParentRecord(`${path}/child`, acl) },
+    { type: OpCode.check, record: { path, version: 1 } },
+  ]);
+  return results.map(({ type, record }) => (type === OpCode.error ? record.err : 0));
 }
 
 export function runDelete(args: ArgumentsOf<"delete">): Promise<number> {

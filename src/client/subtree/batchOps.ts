@@ -17,6 +17,9 @@ export type RequestSender = <Type extends RequestType>(
 /** Grants all permissions to anyone. Most clients create znodes with this ACL. */
 export const openAcl: ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 
+/** Grants all permissions to the identities with which the session has authenticated. */
+export const creatorAllEntry: ACL = { perms: 31, id: { scheme: "auth", id: "" } };
+
 const anyVersion = -1;
 
 export function buildSetOp(path: string, data: Uint8Array | null): MultiRequestOp {

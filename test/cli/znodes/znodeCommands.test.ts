@@ -1,4 +1,5 @@
 import { execFile, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { createInterface } from "node:readline";
@@ -234,17 +235,60 @@ describe("the znode commands", function () {
     expect(await zk.children("/root/app")).to.deep.equal([]);
   });
 
-  it("does not advise open parents for a znode with a restricted ACL, and reports each that it creates", async () => {
-    const acl = ["--acl", "world:anyone:r"];
-    expect((await run("create", "/a/b/c", "")).stderr).to.include("add -p");
-    expect((await run("create", "/a/b/c", "", ...acl)).stderr)
-      .to.include("with its own --acl")
-      .and.not.include("-p");
-    const { code, stdout, stderr } = await run("create", "-p", "/a/b/c", "", ...acl);
-    expect([code, stdout]).to.deep.equal([0, "/a/b/c\n"]);
-    expect(stderr.match(/\S+(?= has an open ACL)/g)).to.deep.equal(["/a", "/a/b"]);
-    expect(await run("create", "-p", "/a/b/d", "", ...acl)).to.include({ code: 0, stderr: "" });
-    expect(await run("create", "-p", "/open/child", "")).to.include({ code: 0, stderr: "" });
+  describe("create with a restricted ACL", () => {
+    const bobId = `bob:${createHash("sha1").update("bob:secret").digest("base64")}`;
+    const asBob = ["--auth", "digest:bob:secret"];
+    const readAcl = async (path: string): Promise<string[]> =>
+      (await zk.getAcl(path)).acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`);
+
+    for (const acl of ["auth::cdrwa", `digest:${bobId}:cdrwa`])
+      it(`gives new parents the ACL ${acl}`, async () => {
+        expect(await run("create", "-p", "/a/b/c", "", "--acl", acl, ...asBob)).to.include({
+          code: 0,
+          stderr: "",
+        });
+        expect((await run("delete", "/a/b/c")).code).to.equal(34);
+        await zk.addAuth("digest", "bob:secret");
+        for (const path of ["/a", "/a/b"])
+          expect(await readAcl(path)).to.deep.equal([`digest:${bobId}:cdrwa`]);
+        expect(await zk.children("/a/b")).to.deep.equal(["c"]);
+      });
+
+    it("adds the creator to the parents if the ACL does not let it create children", async () => {
+      const { code, stderr } = await run("create", "-p", "/a/b/c", "", "--acl", "world:anyone:r", ...asBob);
+      expect(code, stderr).to.equal(0);
+      await zk.addAuth("digest", "bob:secret");
+      expect(await readAcl("/a/b")).to.deep.equal(["world:anyone:r", `digest:${bobId}:cdrwa`]);
+      expect(await readAcl("/a/b/c")).to.deep.equal(["world:anyone:r"]);
+    });
+
+    it("creates no parent that would lock out an unauthenticated creator", async () => {
+      const { code, stderr } = await run("create", "-p", "/a/b/c", "", "--acl", "world:anyone:r");
+      expect(code).to.equal(34);
+      expect(stderr).to.include("the new parent /a ").and.include("with its own --acl");
+      expect(await zk.exists("/a")).to.equal(null);
+    });
+
+    it("rejects a password in place of its hash, in every command that takes an ACL", async () => {
+      await zk.create("/open");
+      const acl = "world:anyone:r,digest:bob:secret:cdrwa";
+      const line = JSON.stringify({ path: "/a", acl: acl.split(",") });
+      const serverArgs = ["--server", server.connectString];
+      for (const args of [
+        ["create", "/a", "", "--acl", acl, ...serverArgs],
+        ["shell", ...serverArgs, "create", "/a", "x", acl],
+        ["shell", ...serverArgs, "setAcl", "/open", acl],
+        ["import", "-", "--yes", ...serverArgs],
+      ]) {
+        const child = spawnCli(...args);
+        child.stdin.end(args[0] === "import" ? line : undefined);
+        const [[code], stderr] = await Promise.all([once(child, "exit"), text(child.stderr)]);
+        expect(code).not.to.equal(0);
+        expect(stderr).to.include('the digest entry for "bob" needs the hash').and.not.include("secret");
+      }
+      expect(await zk.exists("/a")).to.equal(null);
+      expect(await readAcl("/open")).to.deep.equal(["world:anyone:cdrwa"]);
+    });
   });
 
   it("reports an unknown outcome and does not repeat a write whose response was lost", async () => {
