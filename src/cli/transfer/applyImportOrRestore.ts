@@ -186,7 +186,12 @@ export async function reconcile(
           ? adaptToServer(planHeadroomChanges(desiredZnodes, currentZnodes))
           : (summary.cachedChanges ?? computeChanges());
       try {
-        const interimAcls = await planInterimAcls(zk, summary.aclsToRestrict, currentZnodes);
+        const interimAcls = await planInterimAcls(
+          zk,
+          summary.aclsToRestrict,
+          currentZnodes,
+          summary.authEntryPath,
+        );
         for (const change of interimAcls) onAclRestricted(change);
         await withProgress("writing", () =>
           writeChanges(zk, changesToApply, maxRequestBytes, signal, interimAcls, onAclRestricted),
@@ -314,6 +319,9 @@ export class ChangeSummary {
   sequenceSkips = 0;
   largestSkip: { readonly path: string; readonly count: number } = { path: "", count: 0 };
 
+  /** The first znode whose new ACL has an entry with the `auth` scheme. */
+  authEntryPath: string | null = null;
+
   /** Counts all changes, yielding periodically to keep the session alive. */
   static async from(changes: Iterable<Change>, signal?: AbortSignal): Promise<ChangeSummary> {
     const summary = new ChangeSummary();
@@ -338,6 +346,8 @@ export class ChangeSummary {
     this.#cachedChanges?.push(change);
     if ((this.#cachedChanges?.length ?? 0) > maxCachedChanges) this.#cachedChanges = null;
     if (change.kind === "acl") this.#aclChanges.push(change);
+    const acl = change.kind === "create" ? change.znode.acl : change.kind === "acl" ? change.acl : null;
+    if (acl?.some(({ id }) => id.scheme === "auth") === true) this.authEntryPath ??= path;
     if (change.kind !== "raise") return;
     this.sequenceSkipBytes += change.count * 2 * (Buffer.byteLength(path) + sequenceSkipOverheadBytes);
     this.sequenceSkips += change.count;

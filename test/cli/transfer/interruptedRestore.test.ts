@@ -107,6 +107,34 @@ describe("an interrupted restore", () => {
       expect(await readVault(await connectAs("app"))).to.equal("backed up");
     });
 
+  it("does not expose the data that an unauthenticated session restores", async () => {
+    const restore = await backUpAndDeleteVault(createUserAcl("app"));
+    await adminClient.create("/vault", "live");
+    await restore(await connectAs(), { isInterrupted: true });
+    const appClient = await connectAs("app");
+    expect([await readVault(anonymousClient), await readVault(appClient)]).to.deep.equal([
+      "NoAuthError",
+      "backed up",
+    ]);
+    await restore(appClient, { isInterrupted: false });
+    expect((await adminClient.getAcl("/vault")).acl).to.have.length(1);
+  });
+
+  it("leaves only the final ACL after an unauthenticated session has finished", async () => {
+    const restore = await backUpAndDeleteVault(createUserAcl("app"));
+    await adminClient.create("/vault", "live");
+    await restore(await connectAs(), { isInterrupted: false });
+    expect((await adminClient.getAcl("/vault")).acl).to.deep.equal(createUserAcl("app"));
+  });
+
+  it("lets an unauthenticated session resume if anyone may read the znode", async () => {
+    const restore = await backUpAndDeleteVault([{ scheme: "world", id: "anyone", perms: "r" }]);
+    await adminClient.create("/vault", "live");
+    await restore(await connectAs(), { isInterrupted: true });
+    await restore(await connectAs(), { isInterrupted: false });
+    expect(await readVault(anonymousClient)).to.equal("backed up");
+  });
+
   for (const [name, acl] of [
     ["an open ACL", "open"],
     ["another user's ACL", createUserAcl("app")],
