@@ -38,6 +38,7 @@ import {
   downloadSnapshot,
   isAdminUrl,
   redactSource,
+  rejectMistypedUrl,
   type AdminSnapshot,
 } from "../storedData/downloadSnapshot.ts";
 import { readFileChunks, writeFileChunks } from "../storedData/fileChunks.ts";
@@ -125,6 +126,7 @@ async function writeBackup(
 ): Promise<BackupResult> {
   const { backupsDir, source, logs } = options;
   if (isAdminUrl(source)) rejectLogsOption(source, logs);
+  else rejectMistypedUrl(source);
   await prepareBackupsDir(backupsDir, !isAdminUrl(source) && findObserverDirectory(source) !== null);
   await completePendingDeletions(backupsDir);
   const stagingDir = await createStagingDir(backupsDir);

@@ -1,4 +1,5 @@
 import { randomInt } from "node:crypto";
+import { existsSync } from "node:fs";
 import { request as requestHttp, type IncomingMessage } from "node:http";
 import { request as requestHttps, type RequestOptions } from "node:https";
 import { parseHex } from "../../../protocol/zxidAndHex.ts";
@@ -9,6 +10,7 @@ import { disableIssuerLookup, preferRoots } from "../../node/tlsIssuerCycles.ts"
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { redactCredentials } from "../arguments/redactArgument.ts";
 import { buildConnectOptions, getTrustHint } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { setProgress } from "../terminal/progress.ts";
@@ -36,7 +38,11 @@ const maxRequestAttempts = 4;
 const credentialsPattern = /(https?:\/\/)[^/]*@/gi;
 
 /** Matches a URL in which the credentials, if any, are delimited unambiguously. */
-const wellFormedUrlPattern = /^https?:\/\/([^/\\?#@]+@)?[^/\\?#@]+(\/[^@]*)?$/i;
+const wellFormedUrlPattern = /^https?:\/\/([^/\\?#]+@)?[^/\\?#@]+(\/[^@]*)?$/i;
+
+const urlHint =
+  "use a URL such as http://127.0.0.1:8080, and percent-encode special characters in the password and any " +
+  "@ in the path";
 
 /** A server's failure to provide a snapshot. The message names the server. */
 class DownloadError extends Error {
@@ -92,13 +98,31 @@ export function isAdminUrl(source: string): boolean {
 
 /** Removes the user names and passwords from the URLs in a source, so that it can be printed. */
 export function redactSource(source: string): string {
-  if (!isAdminUrl(source)) return source;
-  // A password with an unescaped slash makes the URL invalid.
-  return source
-    .replace(credentialsPattern, "$1")
-    .split(",")
-    .map((address) => (URL.canParse(address) ? address : address.replace(/(:\/\/).*@/, "$1")))
-    .join(",");
+  if (!isAdminUrl(source)) return redactCredentials(source);
+  const addresses = splitAddresses(source);
+  // A malformed URL can leave parts of its password in any entry.
+  if (!addresses.every(isWellFormed)) return "(malformed URL, not shown)";
+  return addresses.map((address) => address.replace(credentialsPattern, "$1")).join(",");
+}
+
+function isWellFormed(address: string): boolean {
+  return wellFormedUrlPattern.test(address) && canRequest(address);
+}
+
+/** An `@` after the host can be the end of a password, which a request would send to the wrong host. */
+function canRequest(address: string): boolean {
+  const url = URL.parse(address);
+  if (url === null || `${url.pathname}${url.search}${url.hash}`.includes("@")) return false;
+  return !/%(?![\da-f]{2})/i.test(url.username + url.password);
+}
+
+/** Throws if a source that is not an AdminServer URL looks like a mistyped URL with a password. */
+export function rejectMistypedUrl(source: string): void {
+  if (redactCredentials(source) === source || existsSync(source)) return;
+  throw new ZabraError(
+    `cannot read ${redactCredentials(source)}: no such file or directory`,
+    "for an AdminServer, start the URL with http:// or https://",
+  );
 }
 
 /** Splits a comma-separated list of URLs. A comma that follows an incomplete URL is part of its password. */
@@ -124,35 +148,35 @@ export async function downloadSnapshot<T>(
 ): Promise<Download<T>> {
   const options = { ...buildRequestOptions(connectionArgs), signal };
   const addresses = splitAddresses(addressList);
+  // A malformed URL can leave parts of its password in any entry, and messages end up in job logs.
+  const malformedIndex = addresses.findIndex((address) => !isWellFormed(address));
   const failures: string[] = [];
   for (const [index, addressWithCredentials] of addresses.entries()) {
-    const outcome = await downloadWithRetries(addressWithCredentials, options, load);
+    const address = malformedIndex < 0 ? redactSource(addressWithCredentials) : `server ${index + 1}`;
+    const outcome = canRequest(addressWithCredentials)
+      ? await downloadWithRetries(addressWithCredentials, address, options, load)
+      : { errors: [] };
     if ("result" in outcome) {
-      const address = redactSource(addressWithCredentials);
       return {
         result: outcome.result,
         address,
         reorderedAddresses: [...addresses.slice(index), ...addresses.slice(0, index)].join(","),
-        warnings: formatWarnings(failures, address, addresses),
+        warnings: formatWarnings(failures, address, malformedIndex >= 0),
       };
     }
     failures.push(describeFailedAttempts(outcome.errors));
+  }
+  if (malformedIndex >= 0) {
+    const subject = addresses.length === 1 ? "the address" : `entry ${malformedIndex + 1} of the list`;
+    throw new ZabraError(`${subject} is not a valid URL`, urlHint, { code: "FAILED" });
   }
   throw new ZabraError(failures.join("; "), "", { code: "FAILED" });
 }
 
 /** Returns the warnings for a download from `address` that followed failures of other servers. */
-function formatWarnings(
-  failures: readonly string[],
-  address: string,
-  addresses: readonly string[],
-): string[] {
-  // A malformed URL can leave parts of its password in any entry, and warnings end up in job logs.
-  if (failures.length > 0 && !addresses.every((url) => wellFormedUrlPattern.test(url) && URL.canParse(url)))
-    return [
-      "skipped a server, which is not named because the list has a malformed URL; use URLs such as " +
-        "http://127.0.0.1:8080, and percent-encode special characters in passwords",
-    ];
+function formatWarnings(failures: readonly string[], address: string, hasMalformedUrl: boolean): string[] {
+  if (failures.length > 0 && hasMalformedUrl)
+    return [`skipped a server, which is not named because the list has a malformed URL; ${urlHint}`];
   return failures.map((failure) => `${failure}; downloaded from ${address} instead`);
 }
 
@@ -185,10 +209,10 @@ function formatAuthorizationHeader({ scheme, auth }: { scheme: string; auth: str
 /** Downloads a snapshot from one server. Resolves with the result of `load`, or with each attempt's error. */
 async function downloadWithRetries<T>(
   addressWithCredentials: string,
+  address: string,
   options: RequestOptions,
   load: SnapshotConsumer<T>,
 ): Promise<{ result: T } | { errors: DownloadError[] }> {
-  const address = redactSource(addressWithCredentials);
   const errors: DownloadError[] = [];
   for (;;) {
     setProgress(`waiting for ${address} to write a snapshot`);
@@ -244,14 +268,7 @@ async function loadResponse<T>(
 }
 
 async function requestSnapshot(address: string, options: RequestOptions): Promise<IncomingMessage> {
-  const url = URL.parse(address);
-  if (url === null || /%(?![\da-f]{2})/i.test(url.username + url.password)) {
-    const passwordHint = address.includes("@")
-      ? ", and percent-encode special characters in the password"
-      : "";
-    throw new Error(`is not a valid URL; use a URL such as http://127.0.0.1:8080${passwordHint}`);
-  }
-  const baseUrl = url.pathname === "/" ? `${address}/commands` : address;
+  const baseUrl = new URL(address).pathname === "/" ? `${address}/commands` : address;
   return httpGet(`${baseUrl}/snapshot?streaming=true`, options);
 }
 

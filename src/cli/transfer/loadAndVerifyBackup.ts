@@ -24,6 +24,7 @@ import {
   downloadSnapshot,
   isAdminUrl,
   redactSource,
+  rejectMistypedUrl,
   type AdminSnapshot,
 } from "../storedData/downloadSnapshot.ts";
 import { findObserverDirectory } from "../storedData/observerStaleness.ts";
@@ -85,6 +86,7 @@ async function loadFromSource(source: StateSource, listener: LoadListener): Prom
     for (const warning of warnings) listener.onWarning(warning);
     return checkDigest(address, state, printMessage);
   }
+  rejectMistypedUrl(location);
   const stats = await stat(location).catch((error: unknown) => {
     throw createReadError(location, error);
   });

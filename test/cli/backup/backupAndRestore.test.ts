@@ -711,14 +711,40 @@ describe("the backup and restore tooling", function () {
 
   it("removes only the credentials from URLs in messages", () => {
     const expectedBySource = {
-      "http://bob:p@ss,x@zk1:8080": "http://zk1:8080",
-      "http://bob:2024,secret@zk1:8080": "http://zk1:8080",
-      "http://zk1:8080,HTTP://bob:se/cret@zk2:8080": "http://zk1:8080,HTTP://zk2:8080",
-      "http://zk1:8080/zk@prod/commands": "http://zk1:8080/zk@prod/commands",
+      "http://bob:p@ss@zk1:8080": "http://zk1:8080",
+      "http://bob:pass,x@zk1:8080": "http://zk1:8080",
+      "http://bob:p@ss,x@zk1:8080": "(malformed URL, not shown)",
+      "http://zk1:8080,HTTP://bob:se%2Fcret@zk2:8080": "http://zk1:8080,HTTP://zk2:8080",
+      "http://bob:2024,secret@zk1:8080": "(malformed URL, not shown)",
+      "http://zk1:8080,HTTP://bob:se/cret@zk2:8080": "(malformed URL, not shown)",
+      "http://zk1:8080/zk%40prod/commands": "http://zk1:8080/zk%40prod/commands",
+      "./backups/12:00@zk1": "./backups/12:00@zk1",
     };
     for (const [source, expected] of Object.entries(expectedBySource))
       expect(redactSource(source)).to.equal(expected);
   });
+
+  for (const url of [
+    "http://localhost:/secret@127.0.0.1:1",
+    "http://localhost:1/secret@127.0.0.1:1",
+    "http://localhost:1?secret@127.0.0.1:1",
+    "http://localhost:1,secret@127.0.0.1:1",
+    "bob:secret@127.0.0.1:1",
+    "htp://bob:secret@127.0.0.1:1",
+  ])
+    it(`does not print the password of ${url} in an error`, async () => {
+      for (const args of [
+        ["backup", backupsDir, "--from", url],
+        ["backup", backupsDir, url],
+        ["restore", url],
+      ]) {
+        const { code, stderr } = await runCli(...args);
+        expect(code).not.to.equal(0);
+        expect(stderr)
+          .to.match(/URL|unexpected argument/)
+          .and.not.match(/secret|localhost:1/);
+      }
+    });
 
   it("does not print a znode's data if the length of its path is corrupt", async () => {
     await zk.create("/app", "secret/value");
