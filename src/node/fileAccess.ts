@@ -1,4 +1,4 @@
-import { fchmod, fchmodSync, fchown, fchownSync } from "node:fs";
+import { fchmod, fchmodSync, fchown, fchownSync, fstat, fstatSync } from "node:fs";
 import { promisify } from "node:util";
 
 /*
@@ -27,21 +27,24 @@ function getPermissions(mode: number, hasSameGroup: boolean): number {
 /**
  * Gives a new file the access of the file that it replaces, as far as possible: only root can change the
  * owner, and some file systems reject every change. The owner comes last, because changing the mode of
- * another user's file takes one more privilege.
+ * another user's file takes one more privilege. The systemd unit blocks `fchown`, so it is called only for an
+ * ID that differs.
  */
 export async function copyFileAccess(fd: number, { mode, uid, gid }: FileAccess): Promise<void> {
   if (process.platform === "win32") return;
-  const hasSameGroup = await hasSucceeded(promisify(fchown)(fd, unchangedId, gid));
+  const file = await promisify(fstat)(fd);
+  const hasSameGroup = file.gid === gid || (await hasSucceeded(promisify(fchown)(fd, unchangedId, gid)));
   await hasSucceeded(promisify(fchmod)(fd, getPermissions(mode, hasSameGroup)));
-  await hasSucceeded(promisify(fchown)(fd, uid, unchangedId));
+  if (file.uid !== uid) await hasSucceeded(promisify(fchown)(fd, uid, unchangedId));
 }
 
 /** Synchronous version of {@link copyFileAccess}. */
 export function copyFileAccessSync(fd: number, { mode, uid, gid }: FileAccess): void {
   if (process.platform === "win32") return;
-  const hasSameGroup = tryOperation(() => fchownSync(fd, unchangedId, gid));
+  const file = fstatSync(fd);
+  const hasSameGroup = file.gid === gid || tryOperation(() => fchownSync(fd, unchangedId, gid));
   tryOperation(() => fchmodSync(fd, getPermissions(mode, hasSameGroup)));
-  tryOperation(() => fchownSync(fd, uid, unchangedId));
+  if (file.uid !== uid) tryOperation(() => fchownSync(fd, uid, unchangedId));
 }
 
 function hasSucceeded(operation: Promise<void>): Promise<boolean> {
