@@ -72,7 +72,7 @@ for directory in "$data" "$logs"; do
   rm -rf "$directory/myid" "$directory/version-2"
   # With db.autocreate=false, a server starts with empty directories only if the `initialize` file exists.
   # ZooKeeper looks for it in dataLogDir. With this content, it does not let a replaced disk vote.
-  mkdir -p "$directory/version-2" || exit 1
+  mkdir -p "$directory" && (umask o= && mkdir "$directory/version-2") || exit 1
   echo 'first start' >"$directory/initialize"
 done
 if [ -n "$myid" ]; then

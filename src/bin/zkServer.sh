@@ -96,6 +96,7 @@ start() {
   mkdir -p "$(dirname "$ZOOPIDFILE")" "$ZOO_LOG_DIR" || fail 'FAILED TO START'
   # Keep the previous server's output, which often explains why it exited.
   [ ! -s "$output" ] || mv -f "$output" "$output.1"
+  (umask o= && : >>"$output")
   # Validate first: on a slow machine, the server may not reject an invalid configuration within the 1 s wait.
   "$ZABRA_PROGRAM" "$ZOOCFG" --check-config >"$output" 2>&1 </dev/null || fail_to_start
   # Run the server in its own session so that it does not receive a Ctrl-C meant for other processes.

@@ -1,6 +1,7 @@
 import "../launch/ignoreDebugSignal.ts";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { dataFileMode } from "../../node/fileAccess.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readOptionalFile } from "./configFile.ts";
@@ -11,6 +12,7 @@ import {
   explainPermissionError,
   findReasonToStayRoot,
   runFileOperation,
+  tryChangeOwner,
 } from "./privileges.ts";
 import { planStart } from "./startPlan.ts";
 import { findReplacedImage } from "./variants.ts";
@@ -24,6 +26,8 @@ import { findReplacedImage } from "./variants.ts";
 /** Matches the start scripts of other images, which run the entry point again (deploy/image-commands.sh). */
 const startScript =
   /\/etc\/confluent\/docker\/run|\/opt\/bitnami\/scripts\/(zookeeper\/)?run\.sh|^\/run\.sh$|start-zk\.sh/;
+
+const passwordSetting = /^[^#\n=]*(password|superDigest)\s*=/im;
 
 function readContainerFiles(): ContainerFiles {
   const variantImage = findReplacedImage(process.env["ZABRA_IMAGE_VARIANT"]);
@@ -61,7 +65,10 @@ function prepareContainer(command: readonly string[]): string[] {
       () => {
         // An earlier run of the entry point can have written the file as root.
         rmSync(path, { force: true });
-        writeFileSync(path, contents, { mode: isSecret ? 0o600 : 0o666 });
+        const hasPassword = passwordSetting.test(contents.toString("latin1"));
+        writeFileSync(path, contents, { mode: isSecret ? 0o600 : hasPassword ? dataFileMode : 0o666 });
+        // The command can still change to the server's user.
+        if (hasPassword && process.getuid?.() === 0) tryChangeOwner(path, { ...plan.user, gid: 0 });
       },
       plan.dirs.includes(dirname(path)) ? undefined : dirname(path),
     );

@@ -51,7 +51,7 @@ function changeOwner(path: string, user: StartPlan["user"]): void {
   if (stats.uid !== user.uid) tryChangeOwner(path, user);
 }
 
-function tryChangeOwner(path: string, { uid, gid }: StartPlan["user"]): void {
+export function tryChangeOwner(path: string, { uid, gid }: StartPlan["user"]): void {
   try {
     lchownSync(path, uid, gid);
   } catch {

@@ -18,7 +18,6 @@ import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
-import { findDigestProblem } from "../arguments/digestAcl.ts";
 import { toConnectionArgs } from "../connection/options.ts";
 import { createTree } from "../storedData/snapshotLoader.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
@@ -127,11 +126,6 @@ function createZnodeSink(tree: Tree): ZnodeStore {
   return {
     has: (path) => tree.find(path) !== noNode,
     put(path, znode) {
-      const problem = findDigestProblem(znode.acl);
-      if (problem !== null)
-        throw new InvalidLineError(
-          `${problem.reason}; remove the entry, which admits nobody, or ${problem.hint}`,
-        );
       const treePath = path === "/" ? "" : path;
       const acl = znode.acl.length === 0 ? null : znode.acl;
       if (acl !== null && tree.find(treePath) !== noNode) {

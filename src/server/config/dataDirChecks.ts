@@ -11,12 +11,18 @@ import type { SettingName } from "./settingsTable.ts";
 /**
  * Validates the data directories before anything is written. Failures exit with code 3, like ZooKeeper's
  * DatadirException.
+ *
+ * @param isReadOnly True for commands such as `zabra status`, whose user needs no access to the data.
  */
-export function checkDataDirs(config: ServerConfig, settings: Settings): void {
+export function checkDataDirs(config: ServerConfig, settings: Settings, isReadOnly = false): void {
   const { dataDir, dataLogDir } = config.disk;
   const logDirKey = settings.find("dataLogDir") === undefined ? "dataDir" : "dataLogDir";
-  checkDirectory(config, settings, logDirKey, dataLogDir);
-  if (dataDir !== dataLogDir) checkDirectory(config, settings, "dataDir", dataDir);
+  try {
+    checkDirectory(config, settings, logDirKey, dataLogDir);
+    if (dataDir !== dataLogDir) checkDirectory(config, settings, "dataDir", dataDir);
+  } catch (error) {
+    if (!(isReadOnly && error instanceof ZabraError && isPermissionError(error.cause))) throw error;
+  }
 }
 
 /**

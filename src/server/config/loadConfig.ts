@@ -143,7 +143,7 @@ function resolveConfig(
       hint ?? "specify the directory for snapshots and transaction logs",
     );
   }
-  if (!isMemoryOnly) checkDataDirAccess(settings, dataDir);
+  if (!isMemoryOnly && input.isReadOnly !== true) checkDataDirAccess(settings, dataDir);
   const membership = readMembership(
     settings,
     isMemoryOnly ? null : dataDir,
@@ -157,7 +157,7 @@ function resolveConfig(
     source: { file: input.file ?? null, initialConfig: explicitConfig.initialConfig },
     memoryLimit,
   });
-  if (!isMemoryOnly) checkDataDirs(config, settings);
+  if (!isMemoryOnly) checkDataDirs(config, settings, input.isReadOnly);
   checkJaasUsers(settings, config.auth, config.sasl);
   return config;
 }

@@ -272,16 +272,14 @@ describe("the znode commands", function () {
     it("rejects a password in place of its hash, in every command that takes an ACL", async () => {
       await zk.create("/open");
       const acl = "world:anyone:r,digest:bob:secret:cdrwa";
-      const line = JSON.stringify({ path: "/a", acl: acl.split(",") });
       const serverArgs = ["--server", server.connectString];
       for (const args of [
         ["create", "/a", "", "--acl", acl, ...serverArgs],
         ["shell", ...serverArgs, "create", "/a", "x", acl],
         ["shell", ...serverArgs, "setAcl", "/open", acl],
-        ["import", "-", "--yes", ...serverArgs],
       ]) {
         const child = spawnCli(...args);
-        child.stdin.end(args[0] === "import" ? line : undefined);
+        child.stdin.end();
         const [[code], stderr] = await Promise.all([once(child, "exit"), text(child.stderr)]);
         expect(code).not.to.equal(0);
         expect(stderr).to.include('the digest entry for "bob" needs the hash').and.not.include("secret");

@@ -8,6 +8,7 @@ import {
   mkdtempSync,
   readFileSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -85,6 +86,12 @@ describe("the Docker image entrypoint", () => {
       expect(startServer(env)).to.match(/runs as root, because user 1001 cannot read .*\nuid 0\n$/);
       chmodSync(file, 0o644);
       expect(startServer(env)).to.equal("uid 1001\n");
+    });
+
+    it("gives other users no access to a generated zoo.cfg with a password", () => {
+      startServer({ ZOO_CFG_EXTRA: "ssl.keyStore.password=secret" });
+      const { mode, uid } = statSync(join(dir, "conf/zoo.cfg"));
+      expect([mode & 0o007, uid]).to.deep.equal([0, 1000]);
     });
 
     it("stays root without the capabilities to change the user", () => {
