@@ -114,7 +114,7 @@ const ciRows = `
 4/compare-settings     |  4 | code | ${apache} | ${ensemble}/compareSettings.ts
 4/client-curator       |  4 | code | jdk17 mvn | npx tsx compat/clients/zabra/curator.ts
 4/client-packed        |  7 | docs | tar chromium? | npx tsx compat/clients/zabra/tarball.ts
-4/console              |  8 | code | chromium | npx tsx compat/tools/console/check.ts edit
+4/console              |  8 | code | chromium nginx? | npx tsx compat/tools/console/check.ts edit,nginx
 4/package              |  8 | docs | | npm run compat:package
 4/single-executable    |  2 | code | | npm run compat:binary
 4/manual               |  7 | docs | python3 ${apache} ${hosts} curl openssl | npm run compat:manual
@@ -184,7 +184,7 @@ engines/release              |  45 | docs | ${podman} git dpkg-deb jdk mvn micro
 engines/release-workflow     |  60 | docs | linux-x64 ${podman} git dpkg-deb jdk mvn micromamba ${arm64.replace(/\S+/g, "$&?")} | npx tsx compat/deployments/platforms/releaseWorkflow.ts
 observe/ensembles            | 180 | code | jdk jar mvn ${hosts} nft? | npx tsx compat/tools/observe/check.ts --passes ${scale(1)}
 cli/completion               |  10 | code | python3 zsh fish | compat/launch/with compat/launch/zabra python3 compat/tools/cli/completion.py
-console/large                |  60 | code | chromium | LARGE=1 npx tsx compat/tools/console/check.ts
+console/large                |  60 | code | chromium nginx? | LARGE=1 npx tsx compat/tools/console/check.ts
 # Each environment is independent of the Node.js version, so it shares a run with one.
 platforms/node-image         |  60 | docs | linux | scripts/testOn.sh --node image -- test
 platforms/node-26-crlf       |  60 | docs | linux git | scripts/testOn.sh --node 26 --crlf -- test

@@ -61,6 +61,7 @@ const tools = {
   nc: { package: "netcat-openbsd" },
   netavark: { probe: "compgen -G '/usr/lib*/podman/netavark'", package: "netavark" },
   nft: { package: "nftables" },
+  nginx: { probe: "command -v nginx /usr/sbin/nginx", package: "nginx-light" },
   podman: { package: "podman" },
   prometheus: { package: "prometheus" },
   "qemu-aarch64": { package: "qemu-user" },

@@ -62,6 +62,25 @@ describe("the console feed in an ensemble", function () {
     );
   });
 
+  it("reports a restarted follower as in sync before the next write", async () => {
+    const leader = await ensemble.getLeader();
+    const [follower] = await ensemble.getFollowers();
+    const { feed, client } = await openFeed(leader);
+    await follower.stop();
+    const { zxid } = await client.request(1, createOpCode, encodeCreateBody("/a"));
+    const findFollower = ({ members }: ServerEvent) => members.find(({ id }) => id === follower.sid);
+    const { at: stoppedAt } = await feed.waitForEvent(
+      "server",
+      (event) => findFollower(event)?.role === "gone",
+    );
+    await ensemble.start([follower]);
+    const status = await feed.waitForEvent(
+      "server",
+      (event) => event.at > stoppedAt && findFollower(event)?.role === "follower",
+    );
+    expect(findFollower(status)).to.include({ behindTxns: 0, zxid: `0x${zxid.toString(16)}` });
+  });
+
   it("reports the surviving members' election votes after the leader stops", async () => {
     const leader = await ensemble.getLeader();
     const remainingMembers = ensemble.members.filter((member) => member !== leader);

@@ -1,13 +1,15 @@
 // End-to-end tests of the console in a real Chromium, locating elements by ARIA role and name:
 //   npx tsx compat/tools/console/check.ts [filter…]
 //
-// Arguments filter the scenarios by title. Set CHROMIUM to override the browser found on the PATH.
+// Arguments filter the scenarios by title, and a comma separates alternatives.
+// Set CHROMIUM to override the browser found on the PATH.
 import { readdirSync } from "node:fs";
 import process from "node:process";
 import type { Browser } from "playwright-core";
 import { printSkipped, printTotals, report } from "../../../test/harness/results.ts";
 import { findChromium, launchChromium } from "./chromium.ts";
 import { ConsoleServer } from "./consoleServer.ts";
+import { hasNginx } from "./nginx.ts";
 import type { Scenario, ScenarioContext } from "./scenario.ts";
 
 /** Loads the scenarios exported by the `*Scenarios.ts` files in this directory. Returns one list per file. */
@@ -27,7 +29,7 @@ async function runScenario(
   browser: Browser,
   context: Omit<ScenarioContext, "page">,
 ): Promise<string | null> {
-  const page = await browser.newPage();
+  const page = await browser.newPage({ ignoreHTTPSErrors: true });
   page.setDefaultTimeout(10_000);
   const errors: string[] = [];
   page.on("pageerror", (error) => errors.push(String(error)));
@@ -55,12 +57,17 @@ async function main(filters: readonly string[]): Promise<void> {
   }
   const browser = await launchChromium(chromiumPath);
   const isSelected = ({ title, isLong }: Scenario): boolean =>
-    filters.every((filter) => title.includes(filter)) && (isLong !== true || process.env["LARGE"] === "1");
+    filters.every((filter) => filter.split(",").some((text) => title.includes(text))) &&
+    (isLong !== true || process.env["LARGE"] === "1");
   for (const scenarios of await findScenarios()) {
     if (!scenarios.some(isSelected)) continue;
     // Start a new server for each scenario file, so that the files do not share znodes.
     const server = await ConsoleServer.create();
     for (const scenario of scenarios.filter(isSelected)) {
+      if (scenario.needsNginx === true && !hasNginx) {
+        process.stdout.write(`skipped: ${scenario.title}: needs nginx\n`);
+        continue;
+      }
       const zk = await server.connect();
       const startMs = Date.now();
       const failure = await runScenario(scenario, browser, { server, zk });

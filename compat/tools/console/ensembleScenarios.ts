@@ -140,6 +140,9 @@ export const ensembleScenarios: readonly Scenario[] = [
         // The console cannot reach the other members, so it knows only how this member rejoined.
         await page.locator("option", { hasText: "rejoins" }).waitFor({ state: "attached" });
         equal(await page.locator("option", { hasText: "election" }).count(), 0);
+        const key = await page.locator("option", { hasText: "rejoins" }).first().getAttribute("value");
+        await page.getByRole("combobox", { name: "Event" }).selectOption(key);
+        equal(new URL(page.url()).hash, `#/ensemble/${key}`);
         await page.getByRole("link", { name: "Charts" }).click();
         await page.getByRole("figure").first().waitFor();
         equal(await page.getByText("Leader elections").count(), 0);

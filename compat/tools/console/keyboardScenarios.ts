@@ -90,7 +90,7 @@ export const keyboardScenarios: readonly Scenario[] = [
       await page.getByLabel("Name").fill("bob");
       await page.getByLabel("Password").fill("secret");
       await page.getByLabel("Password").press("Enter");
-      await waitForFocus(page, "bob: log out");
+      await waitForFocus(page, "Log out (bob)");
       await page.keyboard.press("Enter");
       await waitForFocus(page, "Log in");
       equal(await page.getByRole("dialog").count(), 0);

@@ -1,4 +1,4 @@
-import type { Locator, Page } from "playwright-core";
+import type { Dialog, Locator, Page } from "playwright-core";
 import type { ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { waitFor } from "../../../test/harness/poll.ts";
 import type { ConsoleServer } from "./consoleServer.ts";
@@ -16,6 +16,8 @@ export interface Scenario {
   readonly title: string;
   /** If set, the scenario runs only with `LARGE=1`, as in the nightly run. */
   readonly isLong?: true;
+  /** If set, the scenario is skipped unless nginx is installed. */
+  readonly needsNginx?: true;
   run(context: ScenarioContext): Promise<void>;
 }
 
@@ -26,6 +28,19 @@ const pollIntervalMs = 25;
 export async function visit({ page, server }: ScenarioContext, route = ""): Promise<void> {
   await page.goto("about:blank");
   await page.goto(`${server.url}#/${route}`);
+}
+
+/** Reloads the page. Returns whether the browser asked for confirmation. */
+export async function reload(page: Page): Promise<boolean> {
+  let hasAsked = false;
+  const accept = (dialog: Dialog): void => {
+    hasAsked = dialog.type() === "beforeunload";
+    void dialog.accept();
+  };
+  page.on("dialog", accept);
+  await page.reload();
+  page.off("dialog", accept);
+  return hasAsked;
 }
 
 /** Locates a znode's tree row by the last component of its path. */

@@ -1,4 +1,4 @@
-import { equal, ok } from "node:assert/strict";
+import { doesNotMatch, equal, ok } from "node:assert/strict";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { CreateFlags, RawClient } from "../../../test/harness/rawClient.ts";
@@ -29,6 +29,56 @@ export const sessionScenarios: readonly Scenario[] = [
       const panel = page.getByRole("complementary");
       for (const text of [address, "(expired)", "closed by the client", "Last activity"])
         await panel.getByText(text).first().waitFor();
+      doesNotMatch(await page.getByRole("main").innerText(), /member|leader/i);
+    },
+  },
+  {
+    title: "does not mention members on a standalone server",
+    async run(context) {
+      const { page, server } = context;
+      const client = await RawClient.openSession(server.port, 10_000);
+      client.close();
+      const textByRoute = {
+        [`sessions/${formatHex(client.sessionId)}`]: "Timeline",
+        "transactions/0x0": "No earlier transactions",
+        "ensemble/0xffffff": "cannot be shown",
+        charts: "In the 1-hour range",
+      };
+      for (const [route, text] of Object.entries(textByRoute)) {
+        await visit(context, route);
+        await page.getByText(text).first().waitFor();
+        doesNotMatch(await page.getByRole("main").innerText(), /member|leader/i);
+      }
+    },
+  },
+  {
+    title: "filters sessions by an ID in any format, and settings by a property name",
+    async run(context) {
+      const { page, zk } = context;
+      const { id } = zk.session;
+      const filter = page.getByRole("searchbox", { name: "Filter" });
+      for (const text of [formatHex(id).toUpperCase(), String(id)]) {
+        await visit(context, "sessions");
+        await filter.fill(text);
+        await page.getByText(/^1 of \d+ sessions/).waitFor();
+        await page.getByRole("link", { name: formatHex(id) }).waitFor();
+      }
+      await visit(context, "configuration");
+      await filter.fill("no such setting");
+      await page.getByText("No settings match").waitFor();
+      await filter.fill("zookeeper.snapCount");
+      await page.getByRole("rowheader", { name: "snapCount", exact: true }).waitFor();
+    },
+  },
+  {
+    title: "gives the ended sessions the height that the open sessions leave",
+    async run(context) {
+      const { page, server } = context;
+      for (let i = 0; i < 30; i++) await (await server.connect()).close();
+      await page.setViewportSize({ width: 1280, height: 1200 });
+      await visit(context, "sessions");
+      const box = await page.getByRole("region", { name: "Recently ended" }).boundingBox();
+      ok(box !== null && box.height > 500, `${box?.height} pixels`);
     },
   },
   {

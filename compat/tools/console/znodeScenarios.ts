@@ -1,7 +1,15 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { crc32, deflateSync } from "node:zlib";
 import { connect } from "../../../src/client/node/nodeClient.ts";
-import { getDataField, getTreeRow, pollUntil, waitForData, visit, type Scenario } from "./scenario.ts";
+import {
+  getDataField,
+  getTreeRow,
+  pollUntil,
+  reload,
+  waitForData,
+  visit,
+  type Scenario,
+} from "./scenario.ts";
 
 /** Creates a solid-color PNG image. */
 function createPng(width: number, height: number): Buffer {
@@ -154,6 +162,90 @@ export const znodeScenarios: readonly Scenario[] = [
       await page.getByRole("button", { name: "Save", disabled: true }).waitFor();
       await page.getByRole("button", { name: "Discard my changes" }).click();
       await waitForData(page, "second");
+    },
+  },
+  {
+    title: "keeps an edit across a reload, and still detects a conflict",
+    async run(context) {
+      const { page, zk } = context;
+      await zk.create("/reloaded", "one\r\ntwo");
+      await visit(context, "tree/reloaded");
+      await page.getByRole("button", { name: "Edit" }).click();
+      await getDataField(page).fill("one\ntwo\nthree");
+      ok(await reload(page));
+      await waitForData(page, "one\ntwo\nthree");
+      await zk.set("/reloaded", "theirs");
+      await reload(page);
+      await page.getByRole("button", { name: "Keep my changes" }).click();
+      await page.getByRole("button", { name: "Save" }).click();
+      await page.getByRole("button", { name: "Edit" }).waitFor();
+      equal(new TextDecoder().decode((await zk.get("/reloaded")).data), "one\r\ntwo\r\nthree");
+      ok(!(await reload(page)), "nothing is unsaved");
+      await page.getByRole("button", { name: "Access" }).click();
+      await page.getByLabel("Entries").fill("world:anyone:r");
+      ok(await reload(page), "the ACL is unsaved");
+    },
+  },
+  {
+    title: "explains why an edit of a deleted znode cannot be saved",
+    async run(context) {
+      const { page, zk } = context;
+      await zk.create("/deleted", "old");
+      await visit(context, "tree/deleted");
+      await page.getByRole("button", { name: "Edit" }).click();
+      await getDataField(page).fill("mine");
+      await zk.delete("/deleted");
+      await page.getByText("/deleted does not exist").waitFor();
+      await page.getByRole("button", { name: "Save" }).click();
+      await page.getByText("Cannot save: the znode was deleted").waitFor();
+      await zk.create("/deleted");
+      await page.getByRole("button", { name: "Keep my changes" }).click();
+      await page.getByRole("button", { name: "Save" }).click();
+      await page.getByRole("button", { name: "Edit" }).waitFor();
+      await waitForData(page, "mine");
+    },
+  },
+  {
+    title: "keeps the edited fields of New child across navigation, a reload and the parent's deletion",
+    async run(context) {
+      const { page, zk } = context;
+      await zk.create("/parent");
+      await visit(context);
+      await getTreeRow(page, "parent").click();
+      await page.getByRole("button", { name: "New child" }).click();
+      const dialog = page.getByRole("dialog");
+      const create = (): Promise<void> => dialog.getByRole("button", { name: "Create" }).click();
+      await dialog.getByLabel("Name").fill("child🦓");
+      await dialog.getByLabel("Data").fill("typed");
+      await create();
+      await dialog.getByText("(U+1F993). ZooKeeper does not allow").waitFor();
+      await dialog.getByLabel("Name").fill("child");
+      await page.goBack();
+      await dialog.waitFor({ state: "detached" });
+      await page.goForward();
+      await dialog.waitFor();
+      await reload(page);
+      await page.getByRole("button", { name: "New child" }).waitFor();
+      await zk.delete("/parent");
+      await page.getByText("/parent does not exist").waitFor();
+      await create();
+      await dialog.getByText("/parent was deleted").waitFor();
+      await zk.create("/parent");
+      await create();
+      await dialog.waitFor({ state: "detached" });
+      await waitForData(page, "typed");
+      ok(!(await reload(page)), "nothing is unsaved");
+    },
+  },
+  {
+    title: "returns to the selected znode from another view",
+    async run(context) {
+      const { page, zk } = context;
+      await zk.create("/selected", "here");
+      await visit(context, "tree/selected");
+      await page.getByRole("link", { name: "Charts" }).click();
+      await page.getByRole("link", { name: "Tree", exact: true }).click();
+      await waitForData(page, "here");
     },
   },
   {

@@ -46,10 +46,12 @@ export function parseMessage(text: string): ConsoleMessage | null {
     return typeof value === "string" && value.length <= maxStringLength ? value : null;
   };
   const [session, password, credentials, digest] = ["session", "password", "login", "digest"].map(getString);
-  const credentialsField = credentials === null ? {} : { login: credentials };
-  if (session !== null && password !== null)
-    return { session, password, ...credentialsField, ...(digest === null ? {} : { digest }) };
-  if (getField("visit") === true) return { visit: true, ...credentialsField };
+  const credentialFields = {
+    ...(credentials === null ? {} : { login: credentials }),
+    ...(digest === null ? {} : { digest }),
+  };
+  if (session !== null && password !== null) return { session, password, ...credentialFields };
+  if (getField("visit") === true) return { visit: true, ...credentialFields };
   if (credentials !== null) return { login: credentials };
   const requestId = getField("ask");
   return typeof requestId === "number" ? parseQuery(requestId, getField, getString) : null;

@@ -1,6 +1,7 @@
 import { PeerState } from "../../../protocol/records/election.ts";
-import { formatHex, getEpoch } from "../../../protocol/zxidAndHex.ts";
+import { formatHex, getCounter, getEpoch } from "../../../protocol/zxidAndHex.ts";
 import { isReady, maxUnresponsiveTicks, type LookingConnectivity } from "../../core/metrics/healthChecks.ts";
+import type { LearnerHandler } from "../../core/zab/leader/learnerHandler.ts";
 import type { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
@@ -205,8 +206,10 @@ function getPeerStatus(context: AdminContext, { sid, isParticipant }: QuorumServ
   const { monotonicMs } = core.clock;
   const zxid = core.lastProcessedZxid;
   const role = learner.phase !== "serving" ? "looking" : isParticipant ? "follower" : "observer";
-  const ackedZxid = core.writePath.getAckedZxid(sid) ?? (learner.peerZxid > 0n ? learner.peerZxid : null);
   const idleFields = getIdleFields(context, monotonicMs - learner.lastReceivedMs);
+  // An observer acknowledges no transactions, so the leader does not know its progress.
+  if (role === "observer") return { role, ...idleFields, epoch: peer.currentEpoch };
+  const ackedZxid = getPersistedZxid(learner, core.writePath.getAckedZxid(sid), zxid);
   if (ackedZxid === null) return { role, ...idleFields };
   const isServing = learner.phase === "serving";
   // A learner that is serving already has all transactions from earlier epochs.
@@ -223,6 +226,23 @@ function getPeerStatus(context: AdminContext, { sid, isParticipant }: QuorumServ
       : {}),
     behindMs: unackedSinceMs === null ? 0 : Math.max(0, monotonicMs - unackedSinceMs),
   };
+}
+
+/**
+ * Returns the last transaction that a learner is known to have, or null. A follower sends no ACK for the
+ * transactions that it receives while it synchronizes, so `ackedZxid` can be from its previous connection.
+ */
+function getPersistedZxid(
+  learner: LearnerHandler,
+  ackedZxid: bigint | null,
+  leaderZxid: bigint,
+): bigint | null {
+  const { peerZxid, phase, unackedSinceMs, unackedZxid } = learner;
+  if (ackedZxid !== null && ackedZxid > peerZxid) return ackedZxid;
+  // The synchronization covered everything before the first proposal on this connection.
+  const syncedZxid = unackedSinceMs === null ? leaderZxid : unackedZxid - 1n;
+  if (phase === "serving" && getCounter(syncedZxid) !== 0) return syncedZxid;
+  return ackedZxid ?? (peerZxid > 0n ? peerZxid : null);
 }
 
 function getMasterStatus(context: AdminContext, peer: QuorumPeer, sid: bigint): ObservedStatus {

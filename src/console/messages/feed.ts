@@ -179,13 +179,11 @@ export interface SessionHandshake {
 }
 
 /**
- * The first message from a console that has no session, because a server without a leader cannot create
- * sessions. The feed includes only what an unauthenticated session could see.
+ * The first message from a console that has no session on this server, because it belongs to another member
+ * or because a server without a leader cannot create sessions.
  */
-interface AnonymousHandshake {
+interface AnonymousHandshake extends Pick<SessionHandshake, "digest" | "login"> {
   readonly visit: true;
-  /** Admin credentials as in `AdminCredentials`, if the console already has them. */
-  readonly login?: string;
 }
 
 /**

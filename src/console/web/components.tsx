@@ -1,6 +1,6 @@
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren, JSX } from "preact";
-import { feeds, localFeed, type MemberWithFeed } from "./feedClient.ts";
+import { feeds, isStandalone, localFeed, type MemberWithFeed } from "./feedClient.ts";
 import { formatTime, parseTime } from "./format.ts";
 
 interface StatusBarProps {
@@ -153,12 +153,11 @@ export function RestartNotice(props: {
     membersByStartTime,
     ([startTime, groupMembers]) => `${formatMembers(groupMembers)} started at ${startTime}`,
   );
-  return (
-    <p>{`Metrics, election history and write traces are reset on restart: ${descriptions.join("; ")}.`}</p>
-  );
+  const subject = isStandalone.value ? "Metrics" : "Metrics, election history";
+  return <p>{`${subject} and write traces are reset on restart: ${descriptions.join("; ")}.`}</p>;
 }
 
-function formatMembers(members: readonly MemberWithFeed[]): string {
+export function formatMembers(members: readonly MemberWithFeed[]): string {
   if (feeds.value.length === 1) return "the server";
   return `member${members.length > 1 ? "s" : ""} ${members.map(({ id }) => id).join(", ")}`;
 }

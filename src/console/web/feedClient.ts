@@ -19,15 +19,16 @@ import {
   type WatchersResponse,
 } from "../messages/feed.ts";
 import { formatTime } from "./format.ts";
-import {
-  mergeEvents,
-  redactPaths,
-  type EnsembleEvent,
-  type MetricsSample,
-  type ReceivedEvent,
-} from "./mergeEvents.ts";
+import { mergeEvents, type EnsembleEvent, type MetricsSample, type ReceivedEvent } from "./mergeEvents.ts";
 import { maxReportAgeMs, mergeMembers } from "./mergeMembers.ts";
-import { buildWebSocketUrl, currentCredentials, zk } from "./session.ts";
+import {
+  buildWebSocketUrl,
+  currentCredentials,
+  logoutCount,
+  onLogout,
+  zk,
+  type Credentials,
+} from "./session.ts";
 
 /** Maximum number of metrics samples retained per member: about an hour at one sample per second. */
 const maxSamples = 3700;
@@ -110,7 +111,10 @@ export class MemberFeed {
     const timeoutMessage = `the console at ${new URL(url).host} is not responding`;
     if (this.connectCount.peek() === 0) this.#lastMessageMs = performance.now();
     const connect = (): void => {
-      const socket = new WebSocket(url);
+      const socket = createWebSocket(url);
+      if (socket === null)
+        return void (this.connectError.value =
+          "this page uses HTTPS, so zabra.consoles must list HTTPS URLs");
       this.#socket = socket;
       this.#isNewConnection = true;
       socket.addEventListener("open", () => socket.send(JSON.stringify(createHandshake())));
@@ -248,6 +252,16 @@ export class MemberFeed {
   }
 }
 
+/** Returns null if the browser forbids the connection, because an HTTPS page must not use plain HTTP. */
+function createWebSocket(url: string): WebSocket | null {
+  try {
+    return new WebSocket(url);
+  } catch (error) {
+    if (error instanceof DOMException && error.name === "SecurityError") return null;
+    throw error;
+  }
+}
+
 /** How long to wait for a ZooKeeper session before opening the feed anonymously. */
 const sessionWaitTimeoutMs = 1000;
 
@@ -264,6 +278,20 @@ export const recentEvents = signal<readonly ReceivedEvent[]>([]);
 /** The AdminServer credentials, once the local server has accepted them. */
 const acceptedAdminCredentials = signal<string | null>(null);
 
+/** The user name of the administrator login, or null. */
+export const adminName = computed(
+  () => acceptedAdminCredentials.value?.replace(/^digest |:.*/gs, "") ?? null,
+);
+
+/** Whether the server withholds sessions, transactions and the configuration from this console. */
+export const isAdminLoginNeeded = computed(() => access.value?.login === "needed");
+
+onLogout(() => {
+  adminCredentials.value = acceptedAdminCredentials.value = null;
+  recentEvents.value = [];
+  if (access.peek()?.login === "given") access.value = { kind: "access", login: "needed" };
+});
+
 /**
  * Sends AdminServer credentials such as `digest super:secret`. `access` reports whether they were accepted.
  */
@@ -272,29 +300,28 @@ export function logInAsAdmin(credentials: string): void {
   localFeed.send({ login: credentials });
 }
 
-/** The console's session and its user's credentials, or null if there is no session. */
+/** The console's session, or null if there is no session. */
 export const sessionHandshake = computed<SessionHandshake | null>(() => {
   const session = zk.value?.session;
-  if (session === undefined) return null;
-  // The credentials change only together with the session.
-  const credentials = currentCredentials.peek();
-  return {
-    session: formatHex(session.id),
-    password: toHex(session.password),
-    ...(credentials === null ? {} : { digest: `${credentials.name}:${credentials.password}` }),
-  };
+  return session === undefined ? null : { session: formatHex(session.id), password: toHex(session.password) };
 });
 
 /**
- * Opens the feed for the console's session, and reopens it when the connection is lost or the session
- * changes.
+ * Opens the feed for the console's session, and reopens it when the connection is lost, or the session or the
+ * login changes.
  */
 export function openFeed(): void {
   effect(() => {
     const handshake = sessionHandshake.value;
+    // A connection keeps its credentials until it closes, and a console without a session can also log out.
+    void logoutCount.value;
+    const userCredentials = currentCredentials.value;
     return localFeed.open(
       buildWebSocketUrl("console/feed"),
-      () => ({ ...(handshake ?? { visit: true }), ...toCredentialsField(adminCredentials.peek()) }),
+      () => ({
+        ...(handshake ?? { visit: true }),
+        ...toCredentialFields(userCredentials, adminCredentials.peek()),
+      }),
       // Without a session, open the feed anyway after a short wait. Sessions cannot be created while there is
       // no leader, which is when the console is needed most.
       handshake === null ? sessionWaitTimeoutMs : 0,
@@ -303,18 +330,22 @@ export function openFeed(): void {
   effect(() => {
     if (access.value?.login === "given") acceptedAdminCredentials.value = adminCredentials.peek();
   });
-  let previousCredentials = currentCredentials.peek();
+  // The server filtered the events for the previous permissions. The views query them again.
   effect(() => {
-    // Do not expose the previous user's paths to the next user.
-    if (previousCredentials !== null && currentCredentials.value !== previousCredentials)
-      recentEvents.value = redactPaths(recentEvents.peek());
-    previousCredentials = currentCredentials.value;
+    void [currentCredentials.value, isAdminLoginNeeded.value];
+    recentEvents.value = [];
   });
 }
 
-/** Returns the AdminServer credentials field for the first message of a feed. */
-function toCredentialsField(credentials: string | null): { readonly login?: string } {
-  return credentials === null ? {} : { login: credentials };
+/** Returns the credentials for the first message of a feed. */
+function toCredentialFields(
+  user: Credentials | null,
+  admin: string | null,
+): Pick<SessionHandshake, "digest" | "login"> {
+  return {
+    ...(user === null ? {} : { digest: `${user.name}:${user.password}` }),
+    ...(admin === null ? {} : { login: admin }),
+  };
 }
 
 /**
@@ -341,6 +372,9 @@ export interface MemberWithFeed {
  * the members.
  */
 export const feeds = signal<readonly MemberWithFeed[]>([]);
+
+/** Whether the server is standalone, in which case the console must not mention members or a leader. */
+export const isStandalone = computed(() => server.value?.members.length === 1);
 
 /** The latest report from each member that is currently reachable. */
 export const memberReports = computed<readonly ServerReport[]>(() =>
@@ -372,7 +406,7 @@ const feedTargetsJson = computed(() => {
 
 effect(() => {
   const targets: [id: number, url: string | null][] = JSON.parse(feedTargetsJson.value);
-  const credentialsField = toCredentialsField(acceptedAdminCredentials.value);
+  const credentialFields = toCredentialFields(currentCredentials.value, acceptedAdminCredentials.value);
   const disposers: (() => void)[] = [];
   feeds.value = targets.map(([id, url]) => {
     if (url === null) return { id, feed: localFeed };
@@ -382,7 +416,7 @@ effect(() => {
     // session.
     else
       disposers.push(
-        feed.open(`${url.replace("http", "ws")}console/feed`, () => ({ visit: true, ...credentialsField })),
+        feed.open(`${url.replace("http", "ws")}console/feed`, () => ({ visit: true, ...credentialFields })),
       );
     return { id, feed };
   });

@@ -1,7 +1,8 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentType, JSX, TargetedSubmitEvent } from "preact";
+import { listUnsavedPaths } from "./drafts.ts";
 import { environment } from "./environment.ts";
-import { access, logInAsAdmin, server } from "./feedClient.ts";
+import { access, adminName, isAdminLoginNeeded, logInAsAdmin, server } from "./feedClient.ts";
 import { formatPath } from "./format.ts";
 import { Dialog } from "./forms.tsx";
 import { currentCredentials, logIn, logOut } from "./session.ts";
@@ -21,24 +22,34 @@ export function CredentialFields({ placeholder }: { placeholder?: string }): JSX
   );
 }
 
-/** The button for logging in with the `digest` scheme and for logging out. */
+/** The buttons for logging in with the `digest` scheme and for ending all logins. */
 export function LoginButton(): JSX.Element {
   const isOpen = useSignal(false);
+  const isConfirmingLogout = useSignal(false);
   const handleSubmit = (formData: FormData, { signal }: { signal: AbortSignal }): Promise<void> =>
     logIn({ name: String(formData.get("name")), password: String(formData.get("password")) }, signal);
   const username = currentCredentials.value?.name;
+  const names = [
+    ...(username === undefined ? [] : [username]),
+    ...(adminName.value === null ? [] : [`administrator ${adminName.value}`]),
+  ];
   const ensembleName = environment.value.gateway?.name;
+  const openLoginDialog = (): void => void (isOpen.value = true);
+  const handleLogout = (): void => {
+    if (listUnsavedPaths().length === 0) logOut();
+    else isConfirmingLogout.value = true;
+  };
   return (
     <>
-      <button
-        type="button"
-        class="quiet"
-        title={username === undefined ? undefined : "Log out"}
-        onClick={() => (username === undefined ? (isOpen.value = true) : logOut())}
-      >
-        {username === undefined ? "Log in" : formatPath(username)}
-        {username !== undefined && <span class="unseen">: log out</span>}
+      {username === undefined && names.length > 0 && (
+        <button type="button" class="quiet" onClick={openLoginDialog}>
+          Log in
+        </button>
+      )}
+      <button type="button" class="quiet" onClick={names.length === 0 ? openLoginDialog : handleLogout}>
+        {names.length === 0 ? "Log in" : `Log out (${formatPath(names.join(", "))})`}
       </button>
+      {isConfirmingLogout.value && <LogoutDialog onClose={() => (isConfirmingLogout.value = false)} />}
       {isOpen.value && (
         <Dialog
           title="Log in"
@@ -57,9 +68,22 @@ export function LoginButton(): JSX.Element {
   );
 }
 
+function LogoutDialog({ onClose }: { onClose: () => void }): JSX.Element {
+  return (
+    <Dialog
+      title="Log out?"
+      submitLabel="Discard and log out"
+      onSubmit={async () => logOut()}
+      onClose={onClose}
+    >
+      <p>Logging out discards your unsaved text for {listUnsavedPaths().map(formatPath).join(", ")}.</p>
+    </Dialog>
+  );
+}
+
 /** Wraps a view so that it first prompts for AdminServer credentials if the server requires them. */
 export function withAdminLogin(Body: ComponentType): ComponentType {
-  return () => (access.value?.login === "needed" ? <AdminLoginForm /> : <Body />);
+  return () => (isAdminLoginNeeded.value ? <AdminLoginForm /> : <Body />);
 }
 
 function AdminLoginForm(): JSX.Element {

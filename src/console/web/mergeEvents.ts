@@ -111,14 +111,3 @@ function mergeTxnEvents(
 function countPaths({ parts = [] }: TxnEvent): number {
   return parts.filter(({ path }) => path !== undefined).length;
 }
-
-/** Removes the paths from all transactions, so that they are not exposed to the next user. */
-export function redactPaths(events: readonly ReceivedEvent[]): readonly ReceivedEvent[] {
-  return events.map((event) => {
-    if (event.kind !== "txn") return event;
-    const { path: _path, below: _below, parts, ...redactedEvent } = event;
-    return parts === undefined
-      ? redactedEvent
-      : { ...redactedEvent, parts: parts.map(({ type }) => ({ type })) };
-  });
-}

@@ -1,4 +1,5 @@
 import { computed, signal } from "@preact/signals";
+import { logoutCount, onLogout } from "./session.ts";
 
 /** The parsed URL fragment: a view and a location within that view. */
 export interface Route {
@@ -10,7 +11,34 @@ export interface Route {
 
 /** The current route. Updated by links, browser history navigation and `navigate`. */
 export const route = signal(parseRoute(location.hash));
-addEventListener("hashchange", () => (route.value = parseRoute(location.hash)));
+addEventListener("hashchange", handleHashChange);
+history.replaceState(createHistoryState(), "");
+
+/** Identifies the page load and the login during which a history entry was displayed. */
+interface HistoryState {
+  readonly loadedAt: number;
+  readonly logoutCount: number;
+}
+
+function createHistoryState(): HistoryState {
+  return { loadedAt: performance.timeOrigin, logoutCount: logoutCount.peek() };
+}
+
+function handleHashChange(): void {
+  const state: HistoryState | null = history.state;
+  // A page cannot delete history entries, so an entry from before a logout is cleared when it is visited.
+  if (state?.loadedAt === performance.timeOrigin && state.logoutCount < logoutCount.peek())
+    return clearSegments();
+  history.replaceState(createHistoryState(), "");
+  route.value = parseRoute(location.hash);
+}
+
+/** Removes the location within the view from the URL, because it can name a znode or a session. */
+function clearSegments(): void {
+  const { view } = parseRoute(location.hash);
+  history.replaceState(createHistoryState(), "", buildHref(view));
+  route.value = { view, segments: [] };
+}
 
 function parseRoute(hash: string): Route {
   const [view, ...segments] = hash.replace(/^#\/?/, "").split("/").map(decodeSegment);
@@ -38,8 +66,8 @@ export function buildHref(view: string, segments: readonly string[] = []): strin
 export function navigate(view: string, segments: readonly string[] = [], { replace = false } = {}): void {
   const href = buildHref(view, segments);
   if (href === location.hash) return;
-  if (replace) history.replaceState(null, "", href);
-  else history.pushState(null, "", href);
+  if (replace) history.replaceState(createHistoryState(), "", href);
+  else history.pushState(createHistoryState(), "", href);
   route.value = { view, segments };
 }
 
@@ -54,6 +82,11 @@ export function toSegments(path: string): string[] {
 }
 
 let lastPath = "/";
+
+onLogout(() => {
+  lastPath = "/";
+  clearSegments();
+});
 
 /** The path of the current znode, taken from the URL. It keeps its value while another view is open. */
 export const currentPath = computed<string>(() => {

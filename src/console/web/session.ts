@@ -1,4 +1,4 @@
-import { signal } from "@preact/signals";
+import { batch, signal } from "@preact/signals";
 import { connect, type ZooKeeper } from "../../client/browser/browserClient.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { environment } from "./environment.ts";
@@ -27,6 +27,16 @@ export const connectionStatus = signal<ConnectionStatus>({ state: "connecting" }
 /** The credentials of the logged-in user, or null. */
 export const currentCredentials = signal<Credentials | null>(null);
 
+/** Incremented by each logout. Use it as a `key` to discard the state of a component. */
+export const logoutCount = signal(0);
+
+const logoutListeners: (() => void)[] = [];
+
+/** Registers a function that clears state outside components, which the next user must not see. */
+export function onLogout(listener: () => void): void {
+  logoutListeners.push(listener);
+}
+
 const retryDelayMs = 1000;
 const statePollIntervalMs = 250;
 /**
@@ -42,17 +52,26 @@ export async function logIn(credentials: Credentials, abortSignal: AbortSignal):
   const client = await connectWithCredentials(credentials);
   if (abortSignal.aborted) return client.close();
   const previousClient = zk.value;
-  currentCredentials.value = credentials;
-  void maintainSession(client);
+  batch(() => {
+    currentCredentials.value = credentials;
+    void maintainSession(client);
+  });
   void previousClient?.close();
 }
 
-/** Closes the authenticated session, even if no server is reachable, and opens an anonymous session. */
+/**
+ * Ends all logins and discards what they revealed, even if no server is reachable. Then opens an anonymous
+ * session.
+ */
 export function logOut(): void {
   const previousClient = zk.value;
-  currentCredentials.value = null;
-  zk.value = null;
-  connectionStatus.value = { state: "connecting" };
+  batch(() => {
+    currentCredentials.value = null;
+    zk.value = null;
+    connectionStatus.value = { state: "connecting" };
+    logoutCount.value++;
+    for (const listener of logoutListeners) listener();
+  });
   void maintainSession();
   void previousClient?.close();
 }

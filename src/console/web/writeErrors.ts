@@ -1,6 +1,7 @@
 import { ErrorCode } from "../../../protocol/errorCodes.ts";
 import { ZooKeeperError } from "../../client/browser/browserClient.ts";
-import { formatBytes } from "./format.ts";
+import { isValidPath } from "../../util/znodePaths.ts";
+import { formatBytes, formatPath } from "./format.ts";
 
 const unknownOutcomeCodes: ReadonlySet<number> = new Set([
   ErrorCode.CONNECTIONLOSS,
@@ -29,3 +30,14 @@ export function formatMaxBufferHint(requestBytes: number): string {
 
 export const unknownOutcomeWarning =
   "Outcome unknown: the write was already sent and may still be applied. Check the znode before retrying.";
+
+/** Throws an error that names the first character that a znode path cannot contain, if there is one. */
+export function checkPathCharacters(path: string): void {
+  const char = Array.from(path).find((candidate) => !isValidPath(`/a${candidate}a`));
+  if (char === undefined) return;
+  const codePoint = char.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0");
+  throw new Error(
+    `Remove “${formatPath(char)}” (U+${codePoint}). ZooKeeper does not allow control characters, private-use ` +
+      "characters or characters from U+FFF0 on, such as most emoji, in a name",
+  );
+}

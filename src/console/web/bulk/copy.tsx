@@ -14,6 +14,7 @@ import { computeNextSequence, emptyZnode, walkZnodes } from "../../../client/sub
 import { getChildPath, isValidPath, getParentPath, getAncestorPaths } from "../../../util/znodePaths.ts";
 import { formatCount, formatPath, getBasename } from "../format.ts";
 import { navigateToZnode } from "../router.ts";
+import { checkPathCharacters } from "../writeErrors.ts";
 import { ConflictGuard } from "./conflictGuard.ts";
 import { deselectDeletedPaths } from "./delete.tsx";
 import type { BulkOperation, OperationPlan } from "./dialog.tsx";
@@ -50,6 +51,7 @@ export function createCopyOperation(
     ),
     async plan(formData, task) {
       const destination = String(formData.get("to")).replace(/(?<=.)\/$/, "");
+      checkPathCharacters(destination);
       if (!isValidPath(destination))
         throw new Error(`“${destination}” is not a valid path. Enter an absolute path, such as /a/b`);
       const sourcesByTarget = new Map<string, string>();

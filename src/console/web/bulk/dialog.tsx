@@ -137,6 +137,14 @@ export function openOperationDialog(operation: BulkOperation): void {
     dialog.close();
     focusCurrentRow();
   };
+  let hasTypedText = false;
+  // A search changes nothing, so its text needs no protection.
+  const handleUnload = (event: Event): void => {
+    if (hasTypedText && operation.results === undefined && state.hasSucceeded !== true)
+      event.preventDefault();
+  };
+  dialog.addEventListener("input", (event) => (hasTypedText ||= event instanceof InputEvent));
+  addEventListener("beforeunload", handleUnload);
   dialog.className = "dialog chores-dialog";
   dialog.ariaLabel = operation.title;
   dialog.addEventListener("cancel", (event) => {
@@ -148,6 +156,7 @@ export function openOperationDialog(operation: BulkOperation): void {
   dialog.addEventListener("close", () => {
     // Browsers always close a dialog on a second Escape, so reopen it if it must stay open.
     if (task !== null || state.hasUnknownOutcome === true) return dialog.showModal();
+    removeEventListener("beforeunload", handleUnload);
     render(null, dialog);
     dialog.remove();
     if (document.activeElement === document.body) focusCurrentRow();

@@ -1,7 +1,7 @@
-import { effect, signal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import { isQuotaPath, isServerManaged } from "../../../client/subtree/systemPaths.ts";
 import { getAncestorPaths } from "../../../util/znodePaths.ts";
-import { zk } from "../session.ts";
+import { onLogout } from "../session.ts";
 
 /** The paths that the user has selected in the tree for a bulk operation. */
 export const selectedPaths = signal<ReadonlySet<string>>(new Set());
@@ -26,7 +26,4 @@ export function getSelectedRoots(): string[] {
   return [...paths].filter((path) => !getAncestorPaths(path).some((ancestor) => paths.has(ancestor))).sort();
 }
 
-// Clear the selection on logout, because the next user may not be allowed to see these paths.
-effect(() => {
-  if (zk.value === null) selectedPaths.value = new Set();
-});
+onLogout(() => (selectedPaths.value = new Set()));

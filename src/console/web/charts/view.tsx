@@ -91,7 +91,7 @@ export function ChartsView(): JSX.Element | null {
         </header>
         <Table
           label="Metrics"
-          headers={["Member", ...metricColumns.map(([header]) => header)]}
+          headers={[feeds.value.length > 1 ? "Member" : "Server", ...metricColumns.map(([header]) => header)]}
           firstNumericColumn={1}
         >
           {members.map((member) => (

@@ -13,10 +13,12 @@ export function ConfigurationView(): JSX.Element {
   const filter = useSignal("");
   const shouldHideDefaults = useSignal(false);
   const filterText = filter.value.trim().toLowerCase();
+  // The table lists settings by their names in zoo.cfg, but a system property has a prefix.
+  const unprefixedText = filterText.replace(/^(-d)?zookeeper\./, "");
   const visibleSettings = (response?.settings ?? []).filter(
     ({ key, value, from: source }) =>
       (!shouldHideDefaults.value || source !== "default") &&
-      `${key} ${value}`.toLowerCase().includes(filterText),
+      `${key} ${value}`.toLowerCase().includes(unprefixedText),
   );
   return (
     <div class="page">
@@ -44,7 +46,10 @@ export function ConfigurationView(): JSX.Element {
             </tr>
           ))}
         </Table>
-        <footer>{error !== null && formatStaleNotice(error, response === null ? null : updatedAt)}</footer>
+        <footer>
+          <p role="status">{response !== null && visibleSettings.length === 0 && "No settings match."}</p>
+          {error !== null && formatStaleNotice(error, response === null ? null : updatedAt)}
+        </footer>
       </div>
     </div>
   );

@@ -388,10 +388,7 @@ export function buildWriteAnimation(
       `${path === undefined ? "A znode" : formatPath(path)} is an empty container or an expired TTL znode, so ${initiator} deletes it.`,
     );
   else if (receivingMemberId === null)
-    addFrame(
-      "Request",
-      `A client sends a request to ${action}. The request reaches the leader (member ${leader}).`,
-    );
+    addFrame("Request", `A client sends a request to ${action}. The request reaches ${initiator}.`);
   else {
     const recipient = isStandalone
       ? "the server"
@@ -474,12 +471,11 @@ export function buildWriteAnimation(
   });
   if (cause !== undefined) return animation;
 
-  const subject =
-    receivingMemberId === null
+  const subject = isStandalone
+    ? "The server"
+    : receivingMemberId === null
       ? "The member that received the request"
-      : isStandalone
-        ? "The server"
-        : `Member ${receivingMemberId}`;
+      : `Member ${receivingMemberId}`;
   const [resultText, label] = type === "error" ? ["the error", "error"] : ["the result", "ok"];
   const lateAck = acks.find(({ afterMs }) => afterMs > (commitMs ?? 0));
   const lateAckNote = lateAck === undefined ? "" : ` The commit did not wait for member ${lateAck.id}.`;

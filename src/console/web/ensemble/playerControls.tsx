@@ -2,7 +2,7 @@ import { useSignal, type ReadonlySignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { Icon } from "../components.tsx";
 import { formatMs, formatTime } from "../format.ts";
-import { buildHref } from "../router.ts";
+import { buildHref, navigate } from "../router.ts";
 import type { AnimationPlayer } from "./animationPlayer.ts";
 import type { AnimationEntry } from "./animations.ts";
 
@@ -50,13 +50,22 @@ export function PlayerControls({ player, entries }: PlayerControlsProps): JSX.El
         type="button"
         title="Replay new writes and elections automatically"
         aria-pressed={player.isLive.value}
-        onClick={() => player.resumeLiveMode()}
+        onClick={() => {
+          navigate("ensemble", [], { replace: true });
+          player.resumeLiveMode();
+        }}
       >
         Autoplay
       </button>
       {animation !== null && <a href={buildHref("ensemble", animation.entry.key.split("/"))}>Permalink</a>}
     </header>
   );
+}
+
+/** Plays the animation that the user has selected, and puts it in the URL. */
+function playSelection(player: AnimationPlayer, entry: AnimationEntry): void {
+  navigate("ensemble", entry.key.split("/"), { replace: true });
+  player.play(entry);
 }
 
 /** Lists the frames of the animation with their real timings. */
@@ -97,7 +106,7 @@ function MissedElectionButton({ player, entries }: PlayerControlsProps): JSX.Ele
   )
     return null;
   return (
-    <button type="button" class="primary" onClick={() => player.play(election)}>
+    <button type="button" class="primary" onClick={() => playSelection(player, election)}>
       Replay new election
     </button>
   );
@@ -120,7 +129,7 @@ function AnimationSelect({ player, entries }: PlayerControlsProps): JSX.Element 
       onBlur={() => (frozenEntries.value = null)}
       onChange={({ currentTarget: { value } }) => {
         const entry = options.find(({ key }) => key === value);
-        if (entry !== undefined) player.play(entry);
+        if (entry !== undefined) playSelection(player, entry);
       }}
     >
       {currentEntry === undefined && <option value="">Select an event</option>}

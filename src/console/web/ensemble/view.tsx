@@ -9,6 +9,8 @@ import {
   ensemble,
   sessionHandshake,
   feeds,
+  isAdminLoginNeeded,
+  isStandalone,
   localFeed,
   recentEvents,
   server,
@@ -60,8 +62,7 @@ function LinkedWrite({ zxid, result }: LinkedWriteProps): JSX.Element | null {
   }, [isSettled, ...queries.map(({ response }) => response)]);
   if (!isSettled || txn !== undefined) return null;
   const loggedTxn = reportedTxns.find(({ path }) => path !== undefined) ?? reportedTxns[0];
-  const reason =
-    queries.find(({ feed }) => feed === localFeed)?.error ?? "no reachable member has a record of it";
+  const reason = queries.find(({ feed }) => feed === localFeed)?.error ?? `${formatNoRecord()} of it`;
   return (
     <div class="note warning">
       <p>
@@ -81,14 +82,19 @@ function LinkedWrite({ zxid, result }: LinkedWriteProps): JSX.Element | null {
   );
 }
 
+function formatNoRecord(): string {
+  return isStandalone.value ? "the server has no record" : "no reachable member has a record";
+}
+
 /** Shows each member's role and replication lag. `id` is the local member. */
 function MemberTable({ id, members }: Pick<ServerEvent, "id" | "members">): JSX.Element {
+  const noun = isStandalone.value ? "Server" : "Member";
   return (
     <div class="panel ensemble-members">
       <header>
-        <h2>Members</h2>
+        <h2>{isStandalone.value ? "Server" : "Members"}</h2>
       </header>
-      <Table label="Ensemble" headers={["Member", "Role", "Replication", "Epoch", "Last zxid", "Address"]}>
+      <Table label="Ensemble" headers={[noun, "Role", "Replication", "Epoch", "Last zxid", "Address"]}>
         {members.map((member) => (
           <tr key={member.id}>
             <th scope="row">
@@ -150,11 +156,13 @@ const routeAnimationKey = computed(() =>
 export function EnsembleView(): JSX.Element {
   const report = ensemble.value;
   const members = report?.members.map(applyFaultState) ?? [];
+  // A replay contains the paths that were visible with the permissions at its start.
+  const permissionsKey = JSON.stringify([currentCredentials.value?.name, isAdminLoginNeeded.value]);
   const faultControllerUrl = environment.value.breaking;
   return (
     <div class="page">
       {report !== null && <MemberTable id={report.id} members={members} />}
-      {report !== null && <ReplayPanel report={{ ...report, members }} />}
+      {report !== null && <ReplayPanel key={permissionsKey} report={{ ...report, members }} />}
       {faultControllerUrl !== undefined && <FaultInjectionPanel url={faultControllerUrl} />}
     </div>
   );
@@ -173,9 +181,7 @@ function applyFaultState(member: MemberStatus, index: number): MemberStatus {
 
 /** Replays a write or an election in slow motion. */
 function ReplayPanel({ report }: { report: ServerReport }): JSX.Element {
-  // Recreate the player when the login changes, because an animation may contain paths that the next user is
-  // not allowed to see.
-  const player = useMemo(() => new AnimationPlayer(prefersReducedMotion), [currentCredentials.value]);
+  const player = useMemo(() => new AnimationPlayer(prefersReducedMotion), []);
   useEffect(() => () => player.close(), [player]);
   const linkedTxn = useSignal<ReceivedTxn | null>(null);
   const entries = useComputed(() => {
@@ -239,7 +245,9 @@ function DeepLinkNotice({ linkedTxn }: { linkedTxn: Signal<ReceivedTxn | null> }
     <div class="note warning">
       <p>
         {reporterId === undefined
-          ? "No reachable member has a record of this election."
+          ? isStandalone.value
+            ? "A standalone server holds no elections."
+            : "No reachable member has a record of this election."
           : `Member ${memberSegment} has not reported this election. Showing the election as reported by ` +
             `member ${reporterId}.`}
       </p>

@@ -7,7 +7,8 @@ import { server } from "../feedClient.ts";
 import { UnavailableView } from "../gateway/serversView.tsx";
 import { EnsembleSwitcher, GatewayStatusBar } from "../gateway/status.tsx";
 import { LoginButton } from "../login.tsx";
-import { buildHref, route } from "../router.ts";
+import { buildHref, buildZnodeHref, currentPath, route } from "../router.ts";
+import { logoutCount } from "../session.ts";
 import { gatewayViews, views } from "../views.tsx";
 import { ServerStatusBar } from "./statusBar.tsx";
 
@@ -64,7 +65,11 @@ export function App(): JSX.Element {
           {availableViews
             .filter(({ Body }) => Body !== UnavailableView)
             .map(({ name, title }) => (
-              <a key={name} href={buildHref(name)} aria-current={name === view.name ? "page" : undefined}>
+              <a
+                key={name}
+                href={name === "tree" ? buildZnodeHref(currentPath.value) : buildHref(name)}
+                aria-current={name === view.name ? "page" : undefined}
+              >
                 {title}
               </a>
             ))}
@@ -77,7 +82,11 @@ export function App(): JSX.Element {
       </header>
       {gateway !== undefined && <EnsembleSwitcher gateway={gateway} />}
       {gateway === undefined ? <ServerStatusBar /> : <GatewayStatusBar />}
-      <main class="frame-main" key={view.name} tabIndex={view.name === "tree" ? undefined : 0}>
+      <main
+        class="frame-main"
+        key={`${view.name} ${logoutCount.value}`}
+        tabIndex={view.name === "tree" ? undefined : 0}
+      >
         <view.Body />
       </main>
     </>

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import type { SessionEnd, SessionRow } from "../../messages/feed.ts";
+import { isStandalone } from "../feedClient.ts";
 import { formatTime } from "../format.ts";
 import { buildHref } from "../router.ts";
 import { useMemberQueries } from "../useQuery.ts";
@@ -33,7 +34,7 @@ export function EndFacts({ row: { end, heardAt } }: { row: EndedRow }): JSX.Elem
   const facts = {
     Ended: `${formatTime(end.at)} (${labelByOutcome[end.outcome]})`,
     Cause: end.cause,
-    "Last member": end.member,
+    "Last member": isStandalone.value ? undefined : end.member,
     "Last activity": heardAt === undefined ? undefined : formatTime(heardAt),
     Connection: end.connection,
   };

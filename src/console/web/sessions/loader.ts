@@ -1,4 +1,5 @@
 import { signal } from "@preact/signals";
+import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import type { SessionRow, SessionsQuery, SessionsResponse } from "../../messages/feed.ts";
 
@@ -100,6 +101,15 @@ export class SessionLoader {
     const delayMs = this.error.value === null && !hadError ? refreshIntervalMs : retryDelayMs;
     this.#timer = setTimeout(() => void this.#fetchPages(load), delayMs);
   }
+}
+
+/**
+ * Converts the user's input to the format in which servers report IDs and addresses. Client libraries print
+ * session IDs in decimal, which takes more digits than the 16 of a hexadecimal ID.
+ */
+export function normalizeSessionFilter(input: string): string {
+  const text = input.trim().toLowerCase();
+  return /^-?\d{17,20}$/.test(text) ? formatHex(BigInt.asIntN(64, BigInt(text))) : text;
 }
 
 /** Returns whether a list contains every session that matches a filter. */

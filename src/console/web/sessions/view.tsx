@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import type { SessionEvent, SessionRow } from "../../messages/feed.ts";
 import { FilterField, Icon, UnreachableNotice } from "../components.tsx";
-import { feeds, localFeed, server, type MemberWithFeed } from "../feedClient.ts";
+import { feeds, isStandalone, localFeed, type MemberWithFeed } from "../feedClient.ts";
 import { formatCount, formatMs, formatNumber, formatPath, formatStaleNotice, formatTime } from "../format.ts";
 import { buildHref, buildZnodeHref, navigate, route } from "../router.ts";
 import { useMemberQueries } from "../useQuery.ts";
@@ -13,6 +13,7 @@ import {
   filterSessions,
   maxListedSessions,
   mergeRemoteSessions,
+  normalizeSessionFilter,
   SessionLoader,
   type SessionList,
 } from "./loader.ts";
@@ -159,7 +160,7 @@ function sortSessions(
  */
 function formatSessionState({ state, via: viaMemberId }: Pick<SessionRow, "state" | "via">): string {
   if (state !== "away") return state;
-  if (server.value?.members.length === 1) return "disconnected";
+  if (isStandalone.value) return "disconnected";
   return viaMemberId === undefined ? "not on this member" : `on member ${viaMemberId}`;
 }
 
@@ -226,7 +227,9 @@ function SessionPanel({ id }: { id: string }): JSX.Element {
             </dd>
           </dl>
           <h3>Timeline</h3>
-          {session.state === "away" && <p class="faint">Activity on other members may be missing.</p>}
+          {session.state === "away" && !isStandalone.value && (
+            <p class="faint">Activity on other members may be missing.</p>
+          )}
           <ol class="sessions-moments" aria-label="Timeline">
             {timeline.toReversed().map((entry, i) => (
               <TimelineItem key={timeline.length - i} entry={entry} />
@@ -300,7 +303,7 @@ function TimelineItem({ entry }: { entry: TimelineEntry }): JSX.Element {
 export function SessionsView(): JSX.Element {
   const filter = useSignal("");
   const order = useSignal({ column: sessionColumns[0], isDescending: false });
-  const filterText = filter.value.trim();
+  const filterText = normalizeSessionFilter(filter.value);
   const members = useSessionLists(filterText);
   const localMember = members.find(({ feed }) => feed === localFeed);
   const lists = members.map(({ feed, list, error }) => (feed === localFeed || error === null ? list : null));

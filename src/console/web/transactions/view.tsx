@@ -4,7 +4,7 @@ import { useEffect, useMemo } from "preact/hooks";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import type { RoleEvent, TxnEvent, TxnType, VoteEvent } from "../../messages/feed.ts";
 import { FilterField, RestartNotice, TimeInput, UnreachableNotice } from "../components.tsx";
-import { feeds, localFeed, recentEvents } from "../feedClient.ts";
+import { feeds, isStandalone, localFeed, recentEvents } from "../feedClient.ts";
 import { formatMs, formatNumber, formatPath, formatTime } from "../format.ts";
 import { maxEvents, type ReceivedEvent } from "../mergeEvents.ts";
 import { buildHref, navigate, route } from "../router.ts";
@@ -150,8 +150,7 @@ export function TransactionsView(): JSX.Element {
   const pausedRows = useSignal<EventRows | null>(null);
   const { segments } = route.value;
   const position = useMemo(() => parseLogPosition(segments), [segments]);
-  // Discard the paused rows on navigation. Also discard them on login changes, because the next user may not
-  // be allowed to see them.
+  // Discard the paused rows on navigation, and after a login, which can reveal more paths.
   useEffect(() => void (pausedRows.value = null), [currentCredentials.value, position]);
   // All members have the same transactions, so any reachable member can serve as a fallback.
   const fallbackFeed = feeds.value.find(({ feed }) => feed.unavailableReason.value === null)?.feed;
@@ -297,7 +296,7 @@ function PageLinks({ rows, position }: { rows: EventRows; position: LogPosition 
 function getEmptyMessage(totalRowCount: number, position: LogPosition): string {
   if (totalRowCount > 0) return "No matches on this page. Select “Earlier” to search older transactions.";
   if (position === null) return "No transactions yet. Modify a znode to see its transaction here.";
-  return `No ${position.after === undefined ? "earlier" : "later"} transactions in this member's log.`;
+  return `No ${position.after === undefined ? "earlier" : "later"} transactions in this ${isStandalone.value ? "server" : "member"}'s log.`;
 }
 
 const rowKeys = new WeakMap<ReceivedEvent, number>();

@@ -84,13 +84,6 @@ export class TreeModel {
     this.#expandedNodes.get(getParentPath(path))?.expandedChildren.delete(getBasename(path));
   }
 
-  /** Clears all child names but preserves which znodes are expanded. */
-  clearChildren(): void {
-    const paths = this.expandedPaths;
-    this.collapse("/");
-    for (const path of paths) this.expand(path);
-  }
-
   /** Sets the sorted child names of an expanded znode, and collapses children that no longer exist. */
   setChildren(path: string, names: readonly string[]): void {
     const node = this.#expandedNodes.get(path);

@@ -2,7 +2,9 @@ import { effect, signal, type Signal } from "@preact/signals";
 import type { Stat } from "../../../../protocol/records/client.ts";
 import { NoAuthError, NoNodeError, type ZooKeeper } from "../../../client/browser/browserClient.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
-import { zk } from "../session.ts";
+import { getAncestorPaths } from "../../../util/znodePaths.ts";
+import { selectedPaths, setSelected } from "../bulk/selection.ts";
+import { onLogout, zk } from "../session.ts";
 import { refreshOnChange } from "../znodeWatch.ts";
 import { TreeModel } from "./model.ts";
 
@@ -39,12 +41,19 @@ effect(() => {
   const session = zk.value;
   for (const dispose of childWatchDisposers.values()) dispose();
   childWatchDisposers.clear();
-  if (session === null) {
-    // Clear the names on logout, because the next user may not be allowed to see them.
-    tree.clearChildren();
-    notifyChanged();
-  } else for (const path of tree.expandedPaths) childWatchDisposers.set(path, watchChildren(session, path));
+  if (session !== null)
+    for (const path of tree.expandedPaths) childWatchDisposers.set(path, watchChildren(session, path));
 });
+
+onLogout(() => {
+  collapseZnode("/");
+  childErrors.clear();
+  visiblePaths = [];
+  stopRowWatches();
+});
+
+/** Interval for checking the ACLs of expanded znodes, because an ACL change triggers no watch. */
+const aclPollIntervalMs = 5000;
 
 /**
  * Rate limit for reloading children, in names per ms. Every change reloads the whole child list, so longer
@@ -64,13 +73,38 @@ function watchChildren(session: ZooKeeper, path: string): () => void {
       if (zk.value !== session) return;
       if (error instanceof NoNodeError) tree.collapse(path);
       else childErrors.set(path, getErrorMessage(error));
-      if (error instanceof NoAuthError) tree.setChildren(path, []);
+      if (error instanceof NoAuthError) forgetChildren(path);
     }
     stopCollapsedWatches();
     notifyChanged();
     return tree.getChildren(path).length / reloadRateNamesPerMs;
   };
-  return refreshOnChange(session, path, loadChildren, ({ type }) => type !== "changed").stop;
+  const refresher = refreshOnChange(session, path, loadChildren, ({ type }) => type !== "changed");
+  /** Undefined while the stat is unavailable, as it is without read permission. */
+  let lastAversion: number | undefined = 0;
+  let pollTimer: ReturnType<typeof setTimeout> | null = null;
+  const pollAcl = async (): Promise<void> => {
+    const aversion = (await session.exists(path).catch(() => null))?.aversion;
+    if (pollTimer === null) return;
+    if (aversion !== lastAversion) refresher.refresh();
+    lastAversion = aversion;
+    pollTimer = setTimeout(() => void pollAcl(), aclPollIntervalMs);
+  };
+  pollTimer = setTimeout(() => void pollAcl(), aclPollIntervalMs);
+  return () => {
+    clearTimeout(pollTimer ?? undefined);
+    pollTimer = null;
+    refresher.stop();
+  };
+}
+
+/** Removes the descendants of a znode from the tree and from the selection. */
+function forgetChildren(path: string): void {
+  tree.setChildren(path, []);
+  setSelected(
+    [...selectedPaths.peek()].filter((selectedPath) => getAncestorPaths(selectedPath).includes(path)),
+    false,
+  );
 }
 
 /** Stops the watches on collapsed znodes, including those that were collapsed along with an ancestor. */
@@ -140,10 +174,14 @@ function updateRowWatches(): void {
 // Watches end with their session, so recreate them for a new session.
 effect(() => {
   if (zk.value === null) return;
-  for (const { stop } of rowWatches.values()) stop();
-  rowWatches.clear();
+  stopRowWatches();
   updateRowWatches();
 });
+
+function stopRowWatches(): void {
+  for (const { stop } of rowWatches.values()) stop();
+  rowWatches.clear();
+}
 
 function watchRow(session: ZooKeeper, path: string): RowWatch {
   const info = signal<RowInfo | null>(null);

@@ -5,7 +5,7 @@ import { getLimitsPath, getStatsPath, StatsTrack } from "../../../core/tree/quot
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { decompress, isGzip, maxDecompressedBytes } from "../bulk/gzip.ts";
 import { currentPath } from "../router.ts";
-import { zk } from "../session.ts";
+import { onLogout, zk } from "../session.ts";
 import { refreshOnChange } from "../znodeWatch.ts";
 
 /** Whether the znode's data is gzip-compressed and, if so, the result of decompressing it. */
@@ -41,6 +41,8 @@ const pollIntervalMs = 5000;
  */
 export const currentZnode = signal<ZnodeDetails | null>(null);
 
+onLogout(() => (currentZnode.value = null));
+
 /** Displays the console's own write immediately, without waiting for the watch. */
 export function applySavedData(path: string, content: ZnodeContent, stat: Stat): void {
   const znode = currentZnode.value;
@@ -56,8 +58,7 @@ export function watchCurrentZnode(): () => void {
   return effect(() => {
     const session = zk.value;
     const path = currentPath.value;
-    // Clear the znode on logout, because the next user may not be allowed to see its data.
-    if (session === null) return void (currentZnode.value = null);
+    if (session === null) return undefined;
     let isActive = true;
     let cachedZnode: ZnodeDetails | null = null;
     const refresher = refreshOnChange(session, path, async () => {

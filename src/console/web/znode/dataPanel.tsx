@@ -1,9 +1,11 @@
-import { signal, useSignal } from "@preact/signals";
+import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import type { Stat } from "../../../../protocol/records/client.ts";
+import { toBase64 } from "../../../core/auth/hashFunctions.ts";
 import { compress, maxDecompressedBytes, readBlob } from "../bulk/gzip.ts";
 import { downloadFile } from "../bulk/importExport.tsx";
+import { DraftStore } from "../drafts.ts";
 import { environment } from "../environment.ts";
 import { formatBytes, getBasename } from "../format.ts";
 import { Submission, SubmissionStatus, useSubmission } from "../forms.tsx";
@@ -36,13 +38,15 @@ import {
 interface Draft {
   readonly format: DataFormat;
   readonly text: string;
+  /** The text at the start of the edit, or null if the draft was restored after a reload. */
+  readonly originalText: string | null;
   /** The data at the start of the edit. */
   readonly originalData: Uint8Array;
   /**
    * The stat at the start of the edit. A recreated znode may have the same version, but has a different
    * mzxid.
    */
-  readonly stat: Stat;
+  readonly stat: Pick<Stat, "mzxid" | "version">;
   /** Whether the znode stores its data gzip-compressed. */
   readonly isCompressed: boolean;
   /**
@@ -52,13 +56,26 @@ interface Draft {
   readonly submission: Submission;
 }
 
-/** Unsaved edits by path. They survive navigation. */
-export const drafts = signal<ReadonlyMap<string, Draft | undefined>>(new Map());
-
-/** Stores the draft for a path, or discards it if `draft` is omitted. */
-function setDraft(path: string, draft?: Draft): void {
-  drafts.value = new Map(drafts.value).set(path, draft);
-}
+/** Unsaved edits by path. */
+export const drafts = new DraftStore({
+  name: "data-drafts",
+  isModified: ({ text, originalText }: Draft) => text !== originalText,
+  serialize: ({ format, text, originalData, stat, isCompressed }: Draft) => ({
+    format,
+    text,
+    isCompressed,
+    base64: toBase64(originalData),
+    mzxid: String(stat.mzxid),
+    version: stat.version,
+  }),
+  deserialize: ({ base64, mzxid, version, ...fields }): Draft => ({
+    ...fields,
+    originalText: null,
+    originalData: Uint8Array.from(atob(base64), (char) => char.charCodeAt(0)),
+    stat: { mzxid: BigInt(mzxid), version },
+    submission: new Submission(),
+  }),
+});
 
 /** Saves a draft unless the znode changed since the edit began. */
 async function saveDraft(path: string, draft: Draft): Promise<void> {
@@ -67,15 +84,20 @@ async function saveDraft(path: string, draft: Draft): Promise<void> {
   const payload = isCompressed ? await readBlob(await compress(new Blob([data.slice()]))) : data;
   const { signal } = submission;
   const session = await submission.connect();
+  const currentStat = await session.exists(path, { signal });
+  if (currentStat === null)
+    throw new Error(
+      "Cannot save: the znode was deleted. Create it again, and then return here to save your text",
+    );
   // Compare the mzxid, because the znode may have been recreated with the same version during an outage.
-  if ((await session.exists(path, { signal }))?.mzxid !== stat.mzxid)
+  if (currentStat.mzxid !== stat.mzxid)
     throw new Error("Cannot save: the znode was modified after you started editing");
   const savedStat = await submission.trackWrite(
     session.set(path, payload, { version: stat.version, signal }),
     payload.length,
   );
   applySavedData(path, await decodeContent(payload), savedStat);
-  setDraft(path);
+  drafts.delete(path);
 }
 
 interface DataEditorProps {
@@ -95,7 +117,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
   const { isBusy } = submission;
   const formRef = useRef<HTMLFormElement>(null);
   // Ignore changes while saving, because the watch event for this write can arrive before the response.
-  const hasConflict = stat?.mzxid !== draft.stat.mzxid && !isBusy.value;
+  const hasConflict = stat !== undefined && stat.mzxid !== draft.stat.mzxid && !isBusy.value;
   // The button that had focus was removed, so focus the editor unless the user has moved to another element.
   useLayoutEffect(() => {
     if (document.activeElement === document.body) formRef.current?.querySelector("textarea")?.focus();
@@ -103,7 +125,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
   const handleInput = (inputText: string): void => {
     // Cancel any pending save, because it would write outdated text.
     submission.cancel();
-    setDraft(path, {
+    drafts.set(path, {
       ...draft,
       text: applyEdit(draft.text, inputText, detectLineEnding(draft.originalData)),
     });
@@ -126,7 +148,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
       <header>
         <h3>Edit data</h3>
         <span class="data-size faint">{draft.isCompressed && "gzip-compressed on save"}</span>
-        <button type="button" onClick={() => submission.cancel() && setDraft(path)}>
+        <button type="button" onClick={() => submission.cancel() && drafts.delete(path)}>
           Cancel
         </button>
         <button type="submit" class="primary" aria-disabled={isBusy.value || hasConflict}>
@@ -134,13 +156,13 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
         </button>
       </header>
       <SubmissionStatus submission={submission} />
-      {hasConflict && stat && (
+      {hasConflict && (
         <div role="alert" class="note warning toolbar znode-row">
           <p>The data changed on the server after you started editing.</p>
-          <button type="button" onClick={() => setDraft(path)}>
+          <button type="button" onClick={() => drafts.delete(path)}>
             Discard my changes
           </button>
-          <button type="button" onClick={() => setDraft(path, { ...draft, stat })}>
+          <button type="button" onClick={() => drafts.set(path, { ...draft, stat })}>
             Keep my changes
           </button>
         </div>
@@ -194,7 +216,7 @@ function truncateData(data: Uint8Array): Uint8Array {
 export function DataPanel({ path, data, stat, gzip }: DataPanelProps): JSX.Element {
   const selectedFormat = useSignal<DataFormat | null>(null);
   const editButtonRef = useRef<HTMLButtonElement>(null);
-  const draft = drafts.value.get(path);
+  const draft = drafts.get(path);
   const isEditing = draft !== undefined;
   const wasEditingRef = useRef(false);
   useLayoutEffect(() => {
@@ -219,9 +241,10 @@ export function DataPanel({ path, data, stat, gzip }: DataPanelProps): JSX.Eleme
   const startEditing = (): void => {
     const text = isTruncated ? null : toEditableText(data, format);
     if (text !== null)
-      setDraft(path, {
+      drafts.set(path, {
         format,
         text,
+        originalText: text,
         originalData: data,
         stat,
         isCompressed: gzip === "unpacked",

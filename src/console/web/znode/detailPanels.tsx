@@ -7,6 +7,7 @@ import { escapeInvisible } from "../../../util/escapeInvisible.ts";
 import type { WatchersResponse } from "../../messages/feed.ts";
 import { formatIdentity, formatPermissions } from "../bulk/aclSafety.ts";
 import { AclButton } from "../bulk/toolbar.tsx";
+import { formatMembers } from "../components.tsx";
 import { localFeed, recentEvents } from "../feedClient.ts";
 import { formatAge, formatBytes, formatCount, formatNumber, formatTime } from "../format.ts";
 import { buildHref } from "../router.ts";
@@ -153,7 +154,7 @@ const watchTypeLabels = { data: "data", children: "children", all: "data and chi
 
 /** Lists the sessions that watch the znode, collected from all reachable members. */
 function WatcherList({ path }: { path: string }): JSX.Element | null {
-  const { response, updatedAt, error, missingMemberIds } = useWatchers(path, watchersPollIntervalMs);
+  const { response, updatedAt, error, omissions } = useWatchers(path, watchersPollIntervalMs);
   if (response === null) return null;
   const localSessionId = zk.value === null ? "" : formatHex(zk.value.session.id);
   const otherWatchers = response.watchers.filter(({ session }) => session !== localSessionId);
@@ -161,9 +162,9 @@ function WatcherList({ path }: { path: string }): JSX.Element | null {
   return (
     <DetailRow name="Watched by">
       {formatCount(otherSessionCount, "other session")}
-      {missingMemberIds.length > 0 && (
-        <small>Excludes servers that the console cannot reach: {missingMemberIds.join(", ")}</small>
-      )}
+      {omissions.map((text) => (
+        <small key={text}>{text}</small>
+      ))}
       {error !== null && <small>As of {formatTime(updatedAt)}</small>}
       {otherWatchers.map(({ session, address, waitsFor: watchType }, i) => (
         <p key={i}>
@@ -205,13 +206,13 @@ function AclList({ acl }: { acl: readonly AclEntry[] }): JSX.Element {
 
 /**
  * Queries all members for the watchers of a znode, because each member only knows its own clients' watches.
- * The response is null until the local member has responded. `missingMemberIds` lists the members whose
- * watchers are not included.
+ * The response is null until the local member has responded. `omissions` explains which members' watchers are
+ * not included.
  */
-export function useWatchers(
+function useWatchers(
   path: string,
   intervalMs: number,
-): QueryState<WatchersResponse> & { readonly missingMemberIds: number[] } {
+): QueryState<WatchersResponse> & { readonly omissions: string[] } {
   const queries = useMemberQueries("watchers", { path }, intervalMs);
   const {
     response = null,
@@ -222,11 +223,16 @@ export function useWatchers(
   const remoteResponses = remoteQueries.flatMap((query) =>
     query.error === null ? (query.response ?? []) : [],
   );
-  const missingMemberIds = remoteQueries.flatMap((query) =>
-    query.error !== null || query.response === null ? query.id : [],
+  const missingByReason = Map.groupBy(
+    remoteQueries.filter((query) => query.error !== null || query.response === null),
+    (query) => query.feed.unavailableReason.value ?? query.error ?? "waiting for a response",
   );
-  if (response === null) return { response, updatedAt, error, missingMemberIds };
+  const omissions = Array.from(
+    missingByReason,
+    ([reason, members]) => `Excludes ${formatMembers(members)}: ${reason}`,
+  );
+  if (response === null) return { response, updatedAt, error, omissions };
   const watchers = [response, ...remoteResponses].flatMap((memberResponse) => memberResponse.watchers);
   const total = remoteResponses.reduce((sum, memberResponse) => sum + memberResponse.total, response.total);
-  return { response: { ...response, watchers, total }, updatedAt, error, missingMemberIds };
+  return { response: { ...response, watchers, total }, updatedAt, error, omissions };
 }

@@ -5,7 +5,7 @@ import { environment } from "../environment.ts";
 import { formatPath } from "../format.ts";
 import { buildZnodeHref, currentPath, toSegments } from "../router.ts";
 import { connectionStatus } from "../session.ts";
-import { CreateZnodeButton } from "./createDialog.tsx";
+import { CreateZnodeButton, CreateZnodeDialog } from "./createDialog.tsx";
 import { currentZnode, watchCurrentZnode } from "./currentZnode.ts";
 import { DataEditor, DataPanel, drafts } from "./dataPanel.tsx";
 import { ZnodeDetailPanels } from "./detailPanels.tsx";
@@ -19,14 +19,15 @@ export function ZnodePane(): JSX.Element {
     currentZnode.value?.path !== path && connectionStatus.value.state !== "connected";
   const znode = isWaitingForConnection ? null : currentZnode.value;
   const exists = znode?.isMissing === false;
-  const draft = typeof znode?.data === "string" && drafts.value.get(znode.path);
+  const draft = typeof znode?.data === "string" && drafts.get(znode.path);
   return (
     <section class="znode-pane" aria-label="Znode">
       <BulkToolbar />
       <header class="toolbar znode-row">
         {(isWaitingForConnection || znode !== null) && <PathBreadcrumbs path={znode?.path ?? path} />}
-        {exists && !environment.value.isReadOnly && <CreateZnodeButton path={znode.path} />}
+        {exists && !environment.value.isReadOnly && <CreateZnodeButton parent={path} />}
       </header>
+      <CreateZnodeDialog key={path} parent={path} />
       {isWaitingForConnection && <p class="note">This znode will load once the console is connected.</p>}
       {znode?.isMissing && <p class="note">{formatPath(znode.path)} does not exist.</p>}
       {exists && <BulkToolbar path={znode.path} />}

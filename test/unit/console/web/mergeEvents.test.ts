@@ -2,7 +2,6 @@ import { expect } from "chai";
 import type { MemberStatus, RoleEvent, TxnEvent, VoteEvent } from "../../../../src/console/messages/feed.ts";
 import {
   mergeEvents,
-  redactPaths,
   type EnsembleEvent,
   type ReceivedEvent,
 } from "../../../../src/console/web/mergeEvents.ts";
@@ -101,15 +100,5 @@ describe("the console's event history", () => {
       session: "0x1",
       path: "/a",
     });
-  });
-
-  it("removes all znode paths with redactPaths()", () => {
-    const multi: TxnEvent = {
-      ...txn,
-      zxid: "0x100000009",
-      type: "multi",
-      parts: [{ type: "create", path: "/b" }],
-    };
-    expect(JSON.stringify(redactPaths(receiveEvents([], [txn, multi, voteEvent])))).not.to.match(/"\/[ab]"/);
   });
 });

@@ -37,15 +37,6 @@ describe("TreeModel", () => {
     expect(allPaths.map((path) => tree.indexOf(path))).to.deep.equal(allPaths.map((_, index) => index));
   });
 
-  it("keeps paths expanded when clearChildren() discards the loaded names", () => {
-    const tree = createExpandedTree();
-    tree.clearChildren();
-    expect([getRowPaths(tree), tree.rowCount, tree.expandedPaths]).to.deep.equal([["/"], 1, ["/", "/b"]]);
-    tree.setChildren("/", ["a", "b"]);
-    tree.setChildren("/b", ["x"]);
-    expect(getRowPaths(tree)).to.deep.equal(["/", "/a", "/b", "/b/x"]);
-  });
-
   it("updates the rows when setChildren() adds or removes children", () => {
     const tree = createExpandedTree();
     tree.setChildren("/", ["a", "bb", "c"]);

@@ -1,0 +1,91 @@
+import { signal } from "@preact/signals";
+import { environment } from "./environment.ts";
+import { currentCredentials, onLogout } from "./session.ts";
+
+interface DraftStoreOptions<Draft, Stored> {
+  /** Identifies the drafts in the tab's session storage. */
+  readonly name: string;
+  /** Returns whether a draft contains text that the user typed. */
+  isModified(draft: Draft): boolean;
+  /** Converts a draft to a value that JSON can represent. */
+  serialize(draft: Draft): Stored;
+  deserialize(stored: Stored): Draft;
+}
+
+const stores: { readonly modifiedPaths: readonly string[] }[] = [];
+
+/** Returns the paths for which the user has typed text that is not saved. */
+export function listUnsavedPaths(): string[] {
+  return [...new Set(stores.flatMap(({ modifiedPaths }) => modifiedPaths))];
+}
+
+addEventListener("beforeunload", (event) => {
+  if (listUnsavedPaths().length > 0) event.preventDefault();
+});
+
+/**
+ * Unsaved input by znode path. Drafts survive navigation, and are discarded on logout. They survive a reload
+ * only if no login can have revealed their content, because a reload ends the login.
+ */
+export class DraftStore<Draft, Stored = Draft> {
+  readonly #drafts = signal<ReadonlyMap<string, Draft>>(new Map());
+  readonly #options: DraftStoreOptions<Draft, Stored>;
+  readonly #storageKey: string;
+
+  constructor(options: DraftStoreOptions<Draft, Stored>) {
+    this.#options = options;
+    // A proxy can serve the consoles of several ensembles from one origin.
+    this.#storageKey = `${options.name} ${location.pathname}`;
+    this.#restore();
+    stores.push(this);
+    onLogout(() => (this.#drafts.value = new Map()));
+    addEventListener("pagehide", () => this.#persist());
+    // A page that returns from the back/forward cache still has its drafts.
+    addEventListener("pageshow", () => sessionStorage.removeItem(this.#storageKey));
+  }
+
+  get modifiedPaths(): string[] {
+    return this.#listModified().map(([path]) => path);
+  }
+
+  get(path: string): Draft | undefined {
+    return this.#drafts.value.get(path);
+  }
+
+  set(path: string, draft: Draft): void {
+    this.#drafts.value = new Map(this.#drafts.peek()).set(path, draft);
+  }
+
+  delete(path: string): void {
+    const drafts = new Map(this.#drafts.peek());
+    if (drafts.delete(path)) this.#drafts.value = drafts;
+  }
+
+  #listModified(): [path: string, draft: Draft][] {
+    return [...this.#drafts.value].filter(([, draft]) => this.#options.isModified(draft));
+  }
+
+  #persist(): void {
+    // `zabra console` may read with credentials from its command line.
+    if (currentCredentials.peek() !== null || environment.peek().gateway !== undefined) return;
+    const entries = this.#listModified().map(([path, draft]) => [path, this.#options.serialize(draft)]);
+    try {
+      if (entries.length > 0) sessionStorage.setItem(this.#storageKey, JSON.stringify(entries));
+    } catch {
+      // The storage is full. The user has confirmed leaving the page with unsaved text.
+    }
+  }
+
+  #restore(): void {
+    const json = sessionStorage.getItem(this.#storageKey) ?? "[]";
+    sessionStorage.removeItem(this.#storageKey);
+    try {
+      const entries: [string, Stored][] = JSON.parse(json);
+      this.#drafts.value = new Map(
+        entries.map(([path, stored]) => [path, this.#options.deserialize(stored)]),
+      );
+    } catch {
+      // Another release of the console stored the drafts in a different format.
+    }
+  }
+}
