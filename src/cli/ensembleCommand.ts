@@ -18,6 +18,8 @@ export interface EnsembleOptions {
    * its client port + 707, and its election port is its client port + 1707.
    */
   readonly port: number;
+  /** Console port of the first server; the other servers use consecutive ports. By default, any free ports. */
+  readonly consolePort?: number;
   readonly dataDir: string;
   /** The -Dname=value options to pass to each server. */
   readonly defines: readonly string[];
@@ -39,7 +41,7 @@ const shutdownTimeoutMs = 10_000;
 export async function runEnsemble(options: EnsembleOptions, stdout: NodeJS.WriteStream): Promise<ExitCode> {
   const portError = await findPortError(options);
   if (portError !== null) {
-    process.stderr.write(`zabra: ${portError}, or choose other ports with --port\n`);
+    process.stderr.write(`zabra: ${portError}\n`);
     return ExitCode.UNEXPECTED_ERROR;
   }
   const addresses = {
@@ -104,18 +106,30 @@ export async function runEnsemble(options: EnsembleOptions, stdout: NodeJS.Write
  * Returns an error message with a suggested fix for the first port that cannot be bound, or null if all ports
  * are free. Without this check, the status table would show another process that is listening on that port.
  */
-async function findPortError({ size, port }: EnsembleOptions): Promise<string | null> {
-  for (const offset of [0, quorumPortOffset, electionPortOffset]) {
-    for (let i = 0; i < size; i++) {
-      const candidatePort = port + offset + i;
-      const errorCode = await tryListen(candidatePort, "127.0.0.1");
-      if (errorCode === "EADDRINUSE")
-        return `port ${candidatePort} is in use by another process; stop that process`;
-      if (errorCode !== null)
-        return `cannot listen on port ${candidatePort} (${errorCode}); check the current user's permissions`;
-    }
+async function findPortError({ size, port, consolePort }: EnsembleOptions): Promise<string | null> {
+  const serverPorts = listServerPorts(size, port);
+  const consolePorts = consolePort === undefined ? [] : listPorts(consolePort, size);
+  const sharedPort = consolePorts.find((candidatePort) => serverPorts.includes(candidatePort));
+  if (sharedPort !== undefined)
+    return `port ${sharedPort} is a client, quorum or election port; choose other ports with --console-port`;
+  for (const candidatePort of [...serverPorts, ...consolePorts]) {
+    const errorCode = await tryListen(candidatePort, "127.0.0.1");
+    const hint = `or choose other ports with ${consolePorts.includes(candidatePort) ? "--console-port" : "--port"}`;
+    if (errorCode === "EADDRINUSE")
+      return `port ${candidatePort} is in use by another process; stop that process, ${hint}`;
+    if (errorCode !== null)
+      return `cannot listen on port ${candidatePort} (${errorCode}); check the current user's permissions, ${hint}`;
   }
   return null;
+}
+
+function listPorts(firstPort: number, count: number): number[] {
+  return Array.from({ length: count }, (_, i) => firstPort + i);
+}
+
+/** Returns the client, quorum and election ports of all servers. */
+function listServerPorts(size: number, port: number): number[] {
+  return [0, quorumPortOffset, electionPortOffset].flatMap((offset) => listPorts(port + offset, size));
 }
 
 /** Returns the client host: localhost, or 127.0.0.1 if another process is using one of the ports on ::1. */
@@ -132,20 +146,16 @@ interface MemberAddresses {
 }
 
 /** Returns a free console port for each server. */
-async function findConsolePorts({ size, port }: EnsembleOptions): Promise<number[]> {
-  const portRangeStarts = [0, quorumPortOffset, electionPortOffset].map((offset) => port + offset);
+async function findConsolePorts({ size, port, consolePort }: EnsembleOptions): Promise<number[]> {
+  if (consolePort !== undefined) return listPorts(consolePort, size);
+  const serverPorts = listServerPorts(size, port);
   const freePorts: number[] = [];
   for (
     let candidatePort = firstConsolePort;
     freePorts.length < size && candidatePort < firstConsolePort + 1000;
     candidatePort++
   )
-    if (
-      !portRangeStarts.some(
-        (rangeStart) => candidatePort >= rangeStart && candidatePort < rangeStart + size,
-      ) &&
-      (await tryListen(candidatePort, "127.0.0.1")) === null
-    )
+    if (!serverPorts.includes(candidatePort) && (await tryListen(candidatePort, "127.0.0.1")) === null)
       freePorts.push(candidatePort);
   return freePorts;
 }

@@ -21,10 +21,11 @@ type ProgramCommandName = Exclude<CommandName, ToolName>;
 const commandConverters: {
   readonly [Name in ProgramCommandName]: (args: ArgumentsOf<Name>, defines: readonly string[]) => Command;
 } = {
-  ensemble: ({ values: { port, dataDir }, positionals: [size = "3"] }, defines) => ({
+  ensemble: ({ values: { port, consolePort, dataDir }, positionals: [size = "3"] }, defines) => ({
     kind: "ensemble",
     size: parseInteger(size, "the number of servers", 2, 99),
     port,
+    ...(consolePort === undefined ? {} : { consolePort }),
     dataDir,
     defines,
   }),

@@ -39,6 +39,8 @@ export type Command =
       readonly size: number;
       /** Client port of the first server. */
       readonly port: number;
+      /** Console port of the first server. */
+      readonly consolePort?: number;
       readonly dataDir: string;
       /** The -Dname=value options to pass to each server. */
       readonly defines: readonly string[];

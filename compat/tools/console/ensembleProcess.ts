@@ -1,3 +1,4 @@
+import { equal } from "node:assert/strict";
 import { spawn, type ChildProcessByStdio } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -38,12 +39,14 @@ export class EnsembleProcess {
   /** Starts three servers and waits until there is one leader and two followers. */
   static async start(): Promise<EnsembleProcess> {
     const dir = await mkdtemp(join(tmpdir(), "console-ensemble-"));
-    const port = await findFreePortRange(3, [0, 707, 1707]);
+    const port = await findFreePortRange(3, [0, 3, 707, 1707]);
     const args = [zabraBin, "ensemble", "3", "--port", String(port), "--data-dir", dir];
+    args.push("--console-port", String(port + 3));
     const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
     const ensemble = new EnsembleProcess(child, dir);
     await ensemble.waitForRoles(["follower", "follower", "leader"]);
     try {
+      equal(ensemble.members[2].url, `http://127.0.0.1:${port + 5}/`);
       // A member may report its role before its console is listening.
       for (const { url } of ensemble.members) await pollUntil(() => fetch(url).catch(() => null), Boolean);
     } catch (cause) {
