@@ -18,7 +18,7 @@ export interface EnsembleOptions {
    * its client port + 707, and its election port is its client port + 1707.
    */
   readonly port: number;
-  /** Console port of the first server; the other servers use consecutive ports. By default, any free ports. */
+  /** Console port of the first server; the others use consecutive ports. By default, any free ports. */
   readonly consolePort?: number;
   readonly dataDir: string;
   /** The -Dname=value options to pass to each server. */

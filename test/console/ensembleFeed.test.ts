@@ -1,6 +1,11 @@
 import { expect } from "chai";
 import type { ServerEvent, TxnEvent } from "../../src/console/messages/feed.ts";
-import { runFourLetterCommand, TestEnsemble, type TestMember } from "../ensemble/testEnsemble.ts";
+import {
+  runFourLetterCommand,
+  TestEnsemble,
+  waitForSync,
+  type TestMember,
+} from "../ensemble/testEnsemble.ts";
 import { encodeCreateBody, RawClient } from "../harness/rawClient.ts";
 import { FeedReader } from "./feedReader.ts";
 
@@ -79,6 +84,23 @@ describe("the console feed in an ensemble", function () {
       (event) => event.at > stoppedAt && findFollower(event)?.role === "follower",
     );
     expect(findFollower(status)).to.include({ behindTxns: 0, zxid: `0x${zxid.toString(16)}` });
+  });
+
+  it("reports no lag for an observer, which sends no acks", async () => {
+    await ensemble.close();
+    ensemble = await TestEnsemble.create(3, [3], { "zabra.console": true, "admin.serverPort": 0 });
+    await ensemble.start();
+    const { feed, client } = await openFeed(await ensemble.getLeader());
+    // After a restart, the observer tells the leader its last zxid once.
+    await waitForSync(ensemble.member(3));
+    await ensemble.member(3).stop();
+    await ensemble.start([ensemble.member(3)]);
+    const { zxid } = await client.request(1, createOpCode, encodeCreateBody("/a"));
+    const { members } = await feed.waitForEvent(
+      "server",
+      (event) => event.zxid === `0x${zxid.toString(16)}` && event.members[2].role === "observer",
+    );
+    expect(members[2]).not.to.have.any.keys("behindTxns", "zxid");
   });
 
   it("reports the surviving members' election votes after the leader stops", async () => {

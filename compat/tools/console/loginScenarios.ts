@@ -189,8 +189,7 @@ export const loginScenarios: readonly Scenario[] = [
         await page.goto(`${formatProxyUrl(port)}#/tree/vault`);
         await logIn(page);
         const watchers = page.getByRole("definition").filter({ hasText: "other session" });
-        // The session's ID follows the count directly, unless a note says that members are excluded.
-        await watchers.filter({ hasText: /^1 other session0x/ }).waitFor();
+        await watchers.filter({ hasText: /^1 other session$/ }).waitFor();
       } finally {
         await ensemble.close();
       }

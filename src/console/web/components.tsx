@@ -67,6 +67,7 @@ export function FilterField({ text, hint }: { text: Signal<string>; hint: string
     <input
       type="search"
       aria-label="Filter"
+      autocomplete="off"
       placeholder={`Filter by ${hint}`}
       value={text.value}
       onInput={({ currentTarget }) => (text.value = currentTarget.value)}

@@ -31,7 +31,14 @@ export function createAclOperation(path: string, displayedAcl: readonly AclEntry
       <>
         <label>
           Entries, one per line
-          <textarea name="acl" rows={4} class="mono" spellcheck={false} defaultValue={initialText} />
+          <textarea
+            name="acl"
+            rows={4}
+            class="mono"
+            autocomplete="off"
+            spellcheck={false}
+            defaultValue={initialText}
+          />
         </label>
         <p class="faint">
           Examples: <code>world:anyone:r</code>, <code>ip:10.0.0.0/8:rw</code>,{" "}
