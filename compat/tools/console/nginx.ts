@@ -65,7 +65,7 @@ export async function startNginx(port: number, adminPorts: readonly number[]): P
     await waitFor(
       () => `nginx to start: ${nginx.stderr}`,
       () => existsSync(join(dir, "nginx.pid")),
-      { timeoutMs: 10_000 },
+      { timeoutMs: 10_000, intervalMs: 25 },
     );
   } catch (error) {
     await stop();
