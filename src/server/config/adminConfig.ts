@@ -114,12 +114,12 @@ function isConsoleEnabled(settings: Settings, host: string): boolean {
   return settings.getBoolean("zabra.console") && (!isImplicit || isLoopback(host));
 }
 
-/** Returns the origins listed in `zabra.consoles`, each with a trailing slash. */
+/** Returns the URLs in `zabra.consoles` up to their last slash, because a proxy may add a path prefix. */
 function readConsoleUrls(settings: Settings): readonly string[] {
   const entries = (settings.getString("zabra.consoles") ?? "").split(",").map((url) => url.trim());
   const urls = entries.filter((url) => url !== "");
   const isHttpUrl = (url: string): boolean => URL.canParse(url) && /^https?:$/.test(new URL(url).protocol);
-  if (urls.every(isHttpUrl)) return urls.map((url) => `${new URL(url).origin}/`);
+  if (urls.every(isHttpUrl)) return urls.map((url) => `${new URL(url).origin}${new URL(".", url).pathname}`);
   warnAboutSetting(
     settings,
     "zabra.consoles",
