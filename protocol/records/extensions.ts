@@ -51,6 +51,19 @@ function readSessionSecret(reader: JuteReader): SessionSecret | null {
   return reader.remaining < SessionSecret.bytesMin ? null : SessionSecret.read(reader);
 }
 
+/** The size of the fields that ZooKeeper reads from FOLLOWERINFO. */
+const learnerInfoBytes = 20;
+
+/** Appends the secret that a learner offers to a leader without one to FOLLOWERINFO data. */
+export function appendOfferedSecret(learnerInfo: Uint8Array, secret: SessionSecret | null): Uint8Array {
+  return secret === null ? learnerInfo : Uint8Array.of(...learnerInfo, ...SessionSecret.encode(secret));
+}
+
+export function decodeOfferedSecret(data: Uint8Array | null): SessionSecret | null {
+  if (data === null || data.length < learnerInfoBytes) return null;
+  return readSessionSecret(new JuteReader(data, learnerInfoBytes));
+}
+
 /** What a Zabra leader or observer master adds to LEADERINFO. There is no secret without an identity. */
 export interface LeaderInfoData {
   readonly history: HistoryId | null;

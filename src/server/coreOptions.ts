@@ -61,8 +61,8 @@ export function buildCoreOptions(config: ServerConfig): Required<Omit<ServerOpti
 }
 
 /**
- * Builds the access control, authentication enforcement, SASL and session password options. Throws ZabraError if the
- * configuration is invalid.
+ * Builds the access control, authentication enforcement, SASL and session password options. Throws
+ * ZabraError if the configuration is invalid.
  * @param beginKerberos Starts Kerberos authentication for a client. Null if clients do not use Kerberos.
  */
 export function buildAuthOptions(

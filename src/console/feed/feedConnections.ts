@@ -1,7 +1,7 @@
 import type { WebSocket } from "ws";
 import { Perms } from "../../../protocol/flags.ts";
 import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
-import { findNearestAncestor } from "../../core/tree/nearestAncestor.ts";
+import { findNearestAncestor } from "../../core/requests/nearestAncestor.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import {
   clearInterval,

@@ -1,5 +1,5 @@
 import type { ACL } from "../../../protocol/records/client.ts";
-import { findNearestAncestor } from "../../core/tree/nearestAncestor.ts";
+import { findNearestAncestor } from "../../core/requests/nearestAncestor.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 

@@ -235,7 +235,7 @@ export class ServerMetrics {
 
 /** Returns whether the keys of a metric are the names of top-level znodes. */
 export function isKeyedByNamespace(metricName: string): boolean {
-  return metricName.endsWith("_per_namespace");
+  return metricName.endsWith("per_namespace");
 }
 
 /** Event counts since the metrics were last read. They provide the sample counts for `getConstantMetrics`. */

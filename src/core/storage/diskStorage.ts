@@ -393,7 +393,7 @@ export class DiskStorage implements ServerStorage {
   async #forgetLogs(): Promise<void> {
     this.#logHold ??= new LogHold();
     this.#neededLogs = [];
-    // After a failure, the next check tries again, and the log writer examines the directory before it uses it.
+    // After a failure, the next check tries again, and the log writer examines the directory first.
     this.#areLogRecordsStale = await this.logDirectory.markComplete(true).then(
       () => false,
       () => true,

@@ -11,7 +11,7 @@ import { identifyStandaloneData } from "../../core/zab/historyIdentity.ts";
 import type { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 
-/** Maintains the identity, the session secret and the epoch files, which a cleanup of old files can delete. */
+/** Maintains the identity, the secret and the epoch files, which a cleanup of old files can delete. */
 export class StateFiles {
   readonly #fileSystem: FileSystem;
   readonly #dir: string;

@@ -269,7 +269,7 @@ describe("the znode commands", function () {
       expect(await zk.exists("/a")).to.equal(null);
     });
 
-    it("rejects a password in place of its hash, in every command that takes an ACL", async () => {
+    it("rejects a password in place of its hash, in every command with an ACL argument", async () => {
       await zk.create("/open");
       const acl = "world:anyone:r,digest:bob:secret:cdrwa";
       const serverArgs = ["--server", server.connectString];

@@ -112,6 +112,8 @@ export class PeerRunner {
         return this.#advance(Number(target));
       case "histories":
         return this.#printHistories();
+      case "erase":
+        return this.#getServer(BigInt(target)).disk.eraseFile(`${dataDir}/${args[0]}`);
       case "passwords":
         return this.#printPasswords();
       case "status":

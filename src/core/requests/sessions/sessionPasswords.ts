@@ -43,12 +43,11 @@ export class SessionPasswords {
   }
 
   /** Creates a key if there is none. Its first marker is one that the open sessions do not have. */
-  ensureKey(sessionIds: Iterable<bigint>): SessionSecret {
-    if (this.secret !== null && this.secret.key !== null) return this.secret;
+  ensureKey(sessionIds: Iterable<bigint>): void {
+    if (this.secret !== null && this.secret.key !== null) return;
     let lastMarker = firstMarker - 1;
     for (const id of sessionIds) lastMarker = Math.max(lastMarker, getMarker(id));
     this.secret = { version: 2 * (lastMarker + 1 - firstMarker), key: this.#newKey };
-    return this.secret;
   }
 
   /** Applies the setting on a server that shares its sessions with no other. Returns the secret. */

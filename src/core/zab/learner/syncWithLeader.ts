@@ -1,6 +1,8 @@
 import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import {
+  appendOfferedSecret,
   decodeLeaderInfo,
+  type SessionSecret,
   decodeMoveSummary,
   encodeAckEpoch,
   type MoveSummary,
@@ -25,6 +27,8 @@ import type { ProposedTxn, RoleListener, SyncHistory } from "../roleInterfaces.t
 
 /** The state of a learner when it connects. */
 export interface LearnerState {
+  /** See `PasswordSwitch.getOffer`. */
+  readonly offeredSecret?: SessionSecret | null;
   readonly sid: bigint;
   readonly isParticipant: boolean;
   /**
@@ -313,7 +317,7 @@ export class LearnerSync {
     this.#send(
       isParticipant ? PacketType.FOLLOWERINFO : PacketType.OBSERVERINFO,
       makeZxid(acceptedEpoch, 0),
-      data,
+      appendOfferedSecret(data, this.#state.offeredSecret ?? null),
     );
   }
 

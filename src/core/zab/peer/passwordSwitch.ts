@@ -46,8 +46,24 @@ export class PasswordSwitch {
     if (!this.#config.lastSeen.servers.has(sid)) this.#versionBySid.delete(sid);
   }
 
+  /** Returns the secret for a leader that may have lost its own, whose new key would expire the sessions. */
+  getOffer(leaderSid: bigint): SessionSecret | null {
+    const secret = this.#data.sessionPasswords?.secret ?? null;
+    return this.#versionBySid.get(leaderSid) === 0 && secret?.version !== 0 ? secret : null;
+  }
+
+  onOffer(secret: SessionSecret): void {
+    if (!this.#hasKey) this.adopt(secret);
+  }
+
+  /** Called on the leader once a quorum has connected, and has had the chance to offer a key. */
+  ensureKey(): void {
+    this.#update((passwords) => passwords.ensureKey(this.#data.timeouts.keys()));
+  }
+
   /** Called on the leader whenever the members or their announcements change. Returns true after a change. */
   decide(localSid: bigint): boolean {
+    if (!this.#hasKey) return false;
     const sids = [...this.#config.committed.servers.keys()];
     const versions = sids.map((sid) =>
       sid === localSid ? (this.announcedVersion ?? null) : this.#versionBySid.get(sid),
@@ -55,10 +71,12 @@ export class PasswordSwitch {
     const opposingSids = sids.filter((_, i) => versions[i] === null);
     const wasEnabled = this.#isEnabled;
     const hasChanged = this.#update((passwords) => {
-      const secret = passwords.ensureKey(this.#data.timeouts.keys());
       // A previous leader may have switched off without reaching this server.
       const offVersions = versions.map((version) => (version ?? 0) & ~1);
-      passwords.secret = { ...secret, version: Math.max(secret.version, ...offVersions) };
+      passwords.secret &&= {
+        ...passwords.secret,
+        version: Math.max(passwords.secret.version, ...offVersions),
+      };
       if (opposingSids.length > 0) passwords.setEnabled(false);
       else if (!versions.includes(undefined)) passwords.setEnabled(true);
     });
@@ -89,6 +107,10 @@ export class PasswordSwitch {
   store(): void {
     const secret = this.#data.sessionPasswords?.secret ?? null;
     if (secret !== null) this.#io.disk.writeSessionSecret(secret);
+  }
+
+  get #hasKey(): boolean {
+    return (this.#data.sessionPasswords?.secret?.key ?? null) !== null;
   }
 
   get #isEnabled(): boolean {

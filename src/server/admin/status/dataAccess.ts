@@ -3,7 +3,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 import type { AuthId } from "../../../core/auth/authId.ts";
 import type { ZooKeeperServer } from "../../../core/requests/zooKeeperServer.ts";
-import { findNearestAncestor } from "../../../core/tree/nearestAncestor.ts";
+import { findNearestAncestor } from "../../../core/requests/nearestAncestor.ts";
 import { noNode } from "../../../core/tree/nodeRef.ts";
 import type { ServerConfig } from "../../config/serverConfig.ts";
 

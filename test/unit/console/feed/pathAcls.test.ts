@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { getPathAcls } from "../../../../src/console/feed/pathAcls.ts";
-import { findNearestAncestor } from "../../../../src/core/tree/nearestAncestor.ts";
+import { findNearestAncestor } from "../../../../src/core/requests/nearestAncestor.ts";
 import { DataTree } from "../../../../src/core/tree/dataTree.ts";
 
 describe("the ACLs along a path", () => {

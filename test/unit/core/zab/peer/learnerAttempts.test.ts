@@ -43,7 +43,13 @@ function setUp({
     stub({
       options: { ...timeouts, sid, hasObserverMasters, maxJuteLength: 1 << 20 },
       config,
-      history: { data, canTruncate, needsSnapshot: false, lastLoggedZxid: data.lastZxid },
+      history: {
+        passwordSwitch: { getOffer: () => null },
+        data,
+        canTruncate,
+        needsSnapshot: false,
+        lastLoggedZxid: data.lastZxid,
+      },
       io: {
         report: (_: string, message: string) => events.push(message),
         master: { dial: noop, flushToLeader: noop, disconnect: () => events.push("disconnect") },

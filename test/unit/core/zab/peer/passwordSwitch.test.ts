@@ -32,7 +32,16 @@ function createMember(version: number | null, isAllowed = true, isUnlisted = fal
 describe("PasswordSwitch", () => {
   const no = undefined;
   const decisions: [string, number | null, [bigint, number | undefined][], number[], RegExp?][] = [
-    ["creates a key, but waits for an unknown member", null, [[2n, 0]], [0]],
+    ["waits for an unknown member", 0, [[2n, 0]], []],
+    [
+      "decides nothing without a key",
+      null,
+      [
+        [2n, 0],
+        [9n, 0],
+      ],
+      [],
+    ],
     [
       "switches on with the last member",
       0,
@@ -86,6 +95,32 @@ describe("PasswordSwitch", () => {
     expect([3, null].map((version) => createMember(version).passwordSwitch.announcedVersion)).to.deep.equal([
       3, 0,
     ]);
+  });
+
+  it("offers its secret only to a leader that announces none", () => {
+    const offers = [
+      [1, 0],
+      [1, 1],
+      [1, no],
+      [0, 0],
+    ].map(([version, leaderVersion]) => {
+      const { passwordSwitch } = createMember(version ?? null);
+      passwordSwitch.onNotification(2n, leaderVersion, true);
+      return passwordSwitch.getOffer(2n);
+    });
+    expect(offers).to.deep.equal([{ version: 1, key }, null, null, null]);
+  });
+
+  it("takes an offered secret, or creates one, only if it has no key", () => {
+    const storedVersions = [null, 1].flatMap((version) =>
+      [true, false].map((isOffered) => {
+        const member = createMember(version);
+        if (isOffered) member.passwordSwitch.onOffer({ version: 5, key });
+        member.passwordSwitch.ensureKey();
+        return member.storedVersions;
+      }),
+    );
+    expect(storedVersions).to.deep.equal([[5], [0], [], []]);
   });
 
   it("ignores the version of another history", () => {

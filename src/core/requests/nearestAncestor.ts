@@ -1,5 +1,5 @@
-import { noNode } from "./nodeRef.ts";
-import type { Tree } from "./tree.ts";
+import { noNode } from "../tree/nodeRef.ts";
+import type { Tree } from "../tree/tree.ts";
 
 /**
  * Returns the nearest existing ancestor of a path, or an empty string if only the root exists. Clients can
