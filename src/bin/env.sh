@@ -65,12 +65,18 @@ set -a
 export ZABRA_SCRIPT_DIR="$ZOOBINDIR"
 # The server verifies that the files have not overwritten a security option.
 export ZABRA_INHERITED_FLAGS="${SERVER_JVMFLAGS:-} ${JVMFLAGS:-}"
+# ZooKeeper's scripts define these variables for the files.
+# shellcheck disable=SC2034
+ZOOBIN=$ZOOBINDIR ZOOKEEPER_PREFIX=$ZOOBINDIR/..
+# ZooKeeper's restart runs the script again with `start`, so the files must see that command.
+first_arg=${1:-}
+[ "$first_arg" != restart ] || { shift && set -- start "$@"; }
 ZABRA_ZKENV=''
 # Skip Debian's zkEnv.sh, which only sources the `environment` file handled below.
 for file in "$ZOOBINDIR/zkEnv.sh" "$ZOOBINDIR/../libexec/zkEnv.sh"; do
   if [ -f "$file" ] && ! grep -qs '^[^#]*conf/environment' "$file"; then ZABRA_ZKENV=$file; fi
 done
-[ -z "$ZABRA_ZKENV" ] || run_zkenv
+[ -z "$ZABRA_ZKENV" ] || run_zkenv "$@"
 # On Debian and Ubuntu, zkEnv.sh sources this file, which selects the active configuration.
 if [ -z "$config_dir_arg" ] && [ -f "$ZOOCFGDIR/environment" ]; then
   # shellcheck disable=SC1091
@@ -83,6 +89,7 @@ for file in zookeeper-env.sh java.env; do
   # shellcheck disable=SC1090
   [ ! -f "$ZOOCFGDIR/$file" ] || . "$ZOOCFGDIR/$file"
 done
+[ "$first_arg" != restart ] || { shift && set -- restart "$@"; }
 # Restore the container image's options if java.env overwrote this variable.
 case ${SERVER_JVMFLAGS:-} in
   "${ZABRA_IMAGE_FLAGS:-}"*) ;;

@@ -10,7 +10,7 @@ import { Notice, ZabraError } from "../../util/zabraError.ts";
 import type { Command } from "../parsedCommand.ts";
 import { applyLogback, isUsedByLogback } from "./logbackXml.ts";
 
-type ServeCommand = Extract<Command, { kind: "serve" }> & Pick<ConfigInput, "isReadOnly">;
+type ServeCommand = Extract<Command, { kind: "serve" }> & Pick<ConfigInput, "isReadOnly" | "isMonitoring">;
 
 /** Checks a configuration, and rejects with the error that server startup would report. */
 type PreflightCheck = (config: ServerConfig) => Promise<unknown>;
@@ -25,7 +25,7 @@ const lazyPreflightCheck: PreflightCheck = async (config) =>
  * programs, so they are ignored if they alone would cause startup to fail, unless they secure the server.
  */
 export async function loadCommandConfig(
-  { positional, options, defines, isReadOnly }: ServeCommand,
+  { positional, options, defines, isReadOnly, isMonitoring }: ServeCommand,
   env: Environment = process.env,
   preflightCheck: PreflightCheck = lazyPreflightCheck,
 ): Promise<LoadedConfig> {
@@ -36,6 +36,7 @@ export async function loadCommandConfig(
     defines,
     env,
     isReadOnly,
+    isMonitoring,
     isUsedByCaller: isUsedByLogback,
   };
   const sharedVariableNames = getSharedVariables(input.file).filter(

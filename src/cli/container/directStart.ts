@@ -35,7 +35,10 @@ export function planDirectStart(
   // The server reports a missing or invalid file.
   if (!dataDir) return { options: [], warnings };
   // These are the options that the server will see, including those in argument files and java.env.
-  const flags = collectOptionSources({ file: configPath, env, isReadOnly: true }, new ConfigNotices())
+  const flags = collectOptionSources(
+    { file: configPath, env, isReadOnly: true, isMonitoring: false },
+    new ConfigNotices(),
+  )
     .sources.flatMap(({ args }) => args)
     .join(" ");
   const is34 =

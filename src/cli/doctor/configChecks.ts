@@ -237,7 +237,13 @@ async function loadAndValidateConfig(
   const findings: Finding[] = [];
   const noticeCodes: NoticeCode[] = [];
   try {
-    loadedConfig = await loadCommandConfig({ kind: "serve", positional: [file], options: {}, defines });
+    loadedConfig = await loadCommandConfig({
+      kind: "serve",
+      positional: [file],
+      options: {},
+      defines,
+      isMonitoring: true,
+    });
     for (const notice of [...loadedConfig.notices, ...checkStartScripts(loadedConfig, process.env)])
       if (notice.level !== "info") findings.push(noticeToFinding(notice, args));
     checkWriteAccess(loadedConfig.config);

@@ -45,6 +45,8 @@ export interface ConfigInput {
    * setting, or an options file that fails, is then a warning rather than an error.
    */
   readonly isReadOnly?: boolean | undefined;
+  /** True if the options files must run as for `zkServer.sh status`. Defaults to `isReadOnly`. */
+  readonly isMonitoring?: boolean | undefined;
   /** Returns true if the caller uses the property, for example because logback.xml references it. */
   readonly isUsedByCaller?: (settings: Settings, property: string) => boolean;
 }

@@ -8,9 +8,15 @@ import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
 import { isRequiredOption } from "./securityValues.ts";
-import type { ConfigNotices, Settings } from "./settingsStore.ts";
+import { ConfigNotices, type Environment, type Settings } from "./settingsStore.ts";
 import { findSettingSpec, isServerProperty } from "./settingsTable.ts";
-import { runShellFiles, type ShellCommand, type ShellFile, type ShellResult } from "./shellEvaluation.ts";
+import {
+  findShellUser,
+  runShellFiles,
+  type ShellCommand,
+  type ShellFile,
+  type ShellResult,
+} from "./shellEvaluation.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
 
 /** Files next to zoo.cfg that zkEnv.sh sources, in this order. */
@@ -30,6 +36,24 @@ export interface OptionsFiles {
   readonly checkApplied: (settings: Settings) => void;
 }
 
+interface OptionsFile extends ShellFile {
+  readonly text: string;
+}
+
+interface FileResult extends ShellResult {
+  /** Describes the user who ran the file, for messages. */
+  readonly userName: string;
+}
+
+interface RunOptions {
+  readonly configFile: string;
+  readonly env: Environment;
+  /** The zkServer.sh command that the files see as `$1`. */
+  readonly subcommand: "start" | "start-foreground" | "status";
+  readonly optionVariables: readonly string[];
+  readonly notices: ConfigNotices;
+}
+
 /**
  * Runs the options files. If zkServer.sh has already sourced them, they run again only to be verified, so
  * that the same files stop startup however the server is started. Throws {@link ZabraError} if options may
@@ -38,7 +62,7 @@ export interface OptionsFiles {
  * @param optionVariables The variables whose options the server applies.
  */
 export function readOptionsFiles(
-  { file, env = {}, isReadOnly = false }: ConfigInput,
+  { file, env = {}, isReadOnly = false, isMonitoring = isReadOnly }: ConfigInput,
   optionVariables: readonly string[],
   notices: ConfigNotices,
 ): OptionsFiles {
@@ -47,30 +71,67 @@ export function readOptionsFiles(
     notices.warn(error.reason, error.advice);
   };
   const sourcedDirectory = env["ZABRA_ENV_FILES"];
-  const results: ShellResult[] = [];
+  const results: FileResult[] = [];
+  const appliedResults: FileResult[] = [];
+  const foregroundResults: FileResult[] = [];
   if (file !== undefined && !(isReadOnly && sourcedDirectory !== undefined))
     try {
       // The options that are already in the environment are collected separately.
       const shellEnv = { ...env, ...Object.fromEntries(optionVariables.map((name) => [name, ""])) };
+      const options = { configFile: file, env: shellEnv, optionVariables, notices };
       // zkServer.sh can be given a zoo.cfg in another directory, whose options it does not apply.
-      const directories = new Set([dirname(file), sourcedDirectory ?? dirname(file)].map(resolveDirectory));
-      for (const directory of directories) results.push(...runDirectory(directory, file, shellEnv));
-      checkCommands(results, optionVariables, notices);
+      const directories = [dirname(file), sourcedDirectory ?? dirname(file)].map(resolveDirectory);
+      const run = (subcommand: RunOptions["subcommand"]): ReturnType<typeof runDirectory>[] =>
+        [...new Set(directories)].map((directory) =>
+          runDirectory(directory, sourcedDirectory !== undefined && directory === directories[1], {
+            ...options,
+            subcommand,
+          }),
+        );
+      for (const directoryRun of run(isMonitoring ? "status" : "start")) {
+        results.push(...directoryRun.results);
+        if (directoryRun.isApplied) appliedResults.push(...directoryRun.results);
+      }
+      checkCommands(results, optionVariables, shellEnv, notices);
+      // The files must secure the server with either start command of zkServer.sh.
+      if (
+        !isMonitoring &&
+        results.some(({ commands }) => commands.some(({ text }) => /\$\{?[1@*]/.test(text)))
+      ) {
+        foregroundResults.push(...run("start-foreground").flatMap((directoryRun) => directoryRun.results));
+        checkCommands(foregroundResults, optionVariables, shellEnv, new ConfigNotices());
+      }
     } catch (error) {
       report(error);
     }
   const findAssignment = (name: string): string => findAssignmentIn(results, name);
   return {
-    appliedVariables: sourcedDirectory === undefined ? results.map(getVariables) : [],
+    appliedVariables: omitOverwrittenOptions(appliedResults.map(getVariables)),
     variables: Object.fromEntries(results.flatMap((result) => [...getVariables(result)])),
     findOrigin: (arg) => findOptionOrigin(results, arg),
     findAssignment,
     checkApplied: (settings) => {
       const lostOption =
-        findLostOption(results, optionVariables, settings) ?? findOverwrittenOption(results, settings);
+        findLostOption(results, optionVariables, settings) ??
+        findLostOption(foregroundResults, optionVariables, settings) ??
+        findOverwrittenOption(results, settings);
       if (lostOption !== null) report(lostOption);
     },
   };
+}
+
+/** Removes the security options that a later file overwrites, because zkServer.sh loses them too. */
+function omitOverwrittenOptions(
+  files: readonly ReadonlyMap<string, string>[],
+): ReadonlyMap<string, string>[] {
+  const finalValues = new Map(files.flatMap((variables) => [...variables]));
+  const omit = (name: string, value: string): string =>
+    finalValues.get(name)?.includes(value) === true
+      ? value
+      : value.replace(/(?:"[^"]*"|'[^']*'|[^\s"'])+/g, (word) =>
+          splitShellArgs(word).some(isSecurityOption) ? "" : word,
+        );
+  return files.map((variables) => new Map([...variables].map(([name, value]) => [name, omit(name, value)])));
 }
 
 function resolveDirectory(directory: string, index: number, all: readonly string[]): string {
@@ -85,19 +146,93 @@ function getVariables({ variables }: ShellResult): ReadonlyMap<string, string> {
   return variables ?? new Map();
 }
 
-function runDirectory(directory: string, configFile: string, env: ConfigInput["env"] = {}): ShellResult[] {
-  const files = optionsFileNames
+/**
+ * Runs the files of one directory with the variables that zkEnv.sh defines.
+ *
+ * @param isSourced True if a script has already run these files as the current user.
+ */
+function runDirectory(
+  directory: string,
+  isSourced: boolean,
+  { configFile, env, subcommand, optionVariables, notices }: RunOptions,
+): { readonly results: FileResult[]; readonly isApplied: boolean } {
+  let files = optionsFileNames
     .map((name) => resolve(directory, name))
     .filter(isPresent)
     .flatMap((path) => readShellFile(path, configFile) ?? []);
-  if (files.length === 0) return [];
-  const scriptDirectory = env["ZABRA_SCRIPT_DIR"] ?? resolve(directory, "..", "bin");
-  const shellEnv = { ZOOCFGDIR: resolve(directory), ...env, ZOOBINDIR: scriptDirectory };
-  return runShellFiles(files, shellEnv, join(scriptDirectory, "zkServer.sh"));
+  if (files.length === 0) return { results: [], isApplied: false };
+  // A script cannot read a file that needs conversion, so the server applies the options itself.
+  const isApplied =
+    env["ZABRA_ENV_FILES"] === undefined ||
+    (isSourced && files.some(({ convertedText }) => convertedText !== null));
+  const isMonitoring = subcommand === "status";
+  const owners = isSourced ? [] : findOtherOwners(files, isMonitoring);
+  const user = owners.length === 1 ? findShellUser(owners[0]) : undefined;
+  if (user !== undefined)
+    files = files.map((file) =>
+      statSync(file.path).uid === user.uid ? { ...file, fallbackText: file.text } : file,
+    );
+  else if (owners.length > 0 && isMonitoring)
+    files = files.map((file) => omitCommands(file, optionVariables, notices));
+  else if (owners.length > 1 && process.getuid?.() === 0)
+    throw new ZabraError(
+      `${files.map(({ path }) => path).join(" and ")}: cannot run as the owner, because there are several (uids ${owners.join(", ")})`,
+      "give the files, and any links to them, the same owner",
+    );
+  const prefix = resolve(directory, "..");
+  const callerDirectory = env["ZABRA_SCRIPT_DIR"];
+  // Paths that start with `$ZOOBINDIR/..` must resolve even if there is no bin directory.
+  const scriptDirectory = callerDirectory ?? [join(prefix, "bin")].find(isPresent) ?? resolve(directory);
+  const shellEnv = {
+    ZOOCFGDIR: resolve(directory),
+    ...env,
+    ZOOCFG: resolve(configFile),
+    ZOOBIN: scriptDirectory,
+    ZOOBINDIR: scriptDirectory,
+    ZOOKEEPER_PREFIX: callerDirectory === undefined ? prefix : `${callerDirectory}/..`,
+  };
+  const args = [join(scriptDirectory, "zkServer.sh"), subcommand] as const;
+  const results = runShellFiles(files, { env: shellEnv, args, user });
+  const userName =
+    user === undefined ? "the server's user" : `the owner (uid ${user.uid}), as whom the file runs,`;
+  return { results: results.map((result) => ({ ...result, userName })), isApplied };
+}
+
+/** Returns the users, except root and the current user, who control what the files run. */
+function findOtherOwners(files: readonly ShellFile[], includesDirectory: boolean): number[] {
+  const toOtherUids = (stats: readonly { uid: number }[]): number[] =>
+    [...new Set(stats.map(({ uid }) => uid))].filter((uid) => uid !== 0 && uid !== process.getuid?.());
+  const uids = toOtherUids(files.flatMap(({ path }) => [lstatSync(path), statSync(path)]));
+  // The owner of the directory can replace a file after this check, and can try that at every probe.
+  return uids.length === 0 && includesDirectory ? toOtherUids([statSync(dirname(files[0].path))]) : uids;
+}
+
+/** Reduces another user's file to the assignments of options that cannot run a command. */
+function omitCommands(
+  file: OptionsFile,
+  optionVariables: readonly string[],
+  notices: ConfigNotices,
+): OptionsFile {
+  const expansion = String.raw`\$\w|\$\{\w+\}|\\\n`;
+  const value = String.raw`(?:[\w./:=,@+*-]|${expansion}|"(?:[^"$\x60\\]|${expansion})*"|'[^']*')*`;
+  const names = [...optionVariables, "ZK_SERVER_HEAP"].join("|");
+  // Any other line is replaced by an empty line, which preserves the line numbers.
+  const pattern = new RegExp(`^((?:export )?(?:${names})=${value})(?:[ \\t]+#.*|[ \\t]*)$|^.+$`, "gm");
+  let hasCommands = false;
+  const convertedText = file.text.replace(pattern, (line, assignment: string | undefined) => {
+    hasCommands ||= assignment === undefined && /^\s*[^\s#]/.test(line);
+    return assignment ?? "";
+  });
+  if (hasCommands)
+    notices.warn(
+      `${file.path}: only plain assignments of options were read, because another user controls this file`,
+      "to run the whole file, run this command as the file's owner or as root",
+    );
+  return { ...file, convertedText };
 }
 
 /** Returns null if the file has no commands, so that it needs no shell. */
-function readShellFile(path: string, configFile: string): ShellFile | null {
+function readShellFile(path: string, configFile: string): OptionsFile | null {
   let bytes = Buffer.alloc(0);
   let text: string;
   try {
@@ -111,7 +246,7 @@ function readShellFile(path: string, configFile: string): ShellFile | null {
   }
   if (!/^[ \t]*[^\s#]/m.test(text)) return null;
   checkOwner(path, configFile);
-  return { path, convertedText: bytes.equals(Buffer.from(text)) ? null : text };
+  return { path, text, convertedText: bytes.equals(Buffer.from(text)) ? null : text };
 }
 
 /** Rejects a file that another user has put into a shared directory such as /tmp, because it would run. */
@@ -132,17 +267,21 @@ const SYNTAX_ERROR = /^(.*?): (?:[\w ]+: )?line (\d+): (?:syntax error|unexpecte
 const SAFE_MESSAGE =
   /no such file(?: or directory)?|permission denied|is a directory|(?:command )?not found|not a valid identifier|unbound variable|bad substitution|syntax error/i;
 const SOURCE_COMMAND = /^(?:\w+=\S* )*(?:\.|source|eval) /;
-const SERVER_OPTION = /(?<![\w-])-D(?:zookeeper\.(?!log\.|root\.logger)|java\.security\.|jute\.)/;
+const ASSIGNMENT = /^(?:(?:export|local|readonly|declare)(?: -\w+)* )?(\w+)\+?=/;
+const SERVER_OPTION = /(?<![\w-])-D(?:zookeeper\.(?!log\.|root\.logger)|java\.security\.(?!egd)|jute\.)/;
 
 /** Throws if a file did not finish or a command that sets options failed. Warns about other failures. */
 function checkCommands(
-  results: readonly ShellResult[],
+  results: readonly FileResult[],
   optionVariables: readonly string[],
+  env: Environment,
   notices: ConfigNotices,
 ): void {
   const allCommands = results.flatMap(({ commands }) => commands);
-  for (const { path, commands, variables } of results) {
-    for (const { origin, text, stderr } of commands) {
+  const values = { ...env, ...Object.fromEntries(results.flatMap((result) => [...getVariables(result)])) };
+  for (const { path, commands, variables, userName } of results) {
+    for (const command of commands) {
+      const { origin, text, stderr, hasUnreadableFile } = command;
       const [, file, line] = SYNTAX_ERROR.exec(stderr) ?? [];
       if (file !== undefined && isPresent(file))
         throw new ZabraError(
@@ -150,11 +289,13 @@ function checkCommands(
           `correct the line; for details, run: bash -n ${file}`,
         );
       const message = SAFE_MESSAGE.exec(stderr)?.[0].toLowerCase();
-      if (stderr.trim() === "" || /^(echo|printf) [^`(]*$/.test(text)) continue;
+      if ((stderr.trim() === "" && !hasUnreadableFile) || /^(echo|printf) [^`(]*$/.test(text)) continue;
       // sh does not report commands, so its messages provide the line.
       const shLine = text === "" ? /: (?:line )?(\d+): /.exec(stderr)?.[1] : undefined;
       const location = shLine === undefined ? origin : `${origin} line ${shLine}`;
-      const reason = `${location}: this command ${message === undefined ? "printed an error" : `failed (${message})`}`;
+      const otherFailure = hasUnreadableFile ? "names a file that cannot be read" : "printed an error";
+      const reason = `${location}: this command ${message === undefined ? otherFailure : `failed (${message})`}`;
+      const accessHint = `correct the line, and let ${userName} read the files that it names`;
       const setsOptions =
         text === ""
           ? message !== undefined && /-D|JVMFLAGS|cat: /.test(stderr)
@@ -163,9 +304,19 @@ function checkCommands(
         throw new ZabraError(
           `${reason}, so the options that it sets would be lost`,
           SOURCE_COMMAND.test(text) || /[$]\(|`/.test(text)
-            ? "correct the line, and let the server's user read the files that it names"
+            ? accessHint
             : 'correct the line; an assignment has the form SERVER_JVMFLAGS="-Da=1 -Db=2"',
         );
+      if (message !== undefined || hasUnreadableFile) {
+        const condition = findDependentCommands(command, allCommands).find((dependent) =>
+          canSkipOptions(dependent, optionVariables, values),
+        );
+        if (condition !== undefined)
+          throw new ZabraError(
+            `${reason}, so the options that depend on ${condition === command ? "it" : condition.origin} may be lost`,
+            accessHint,
+          );
+      }
       if (message !== undefined) notices.warn(reason, "correct the line, or take it out of the file");
     }
     if (variables === null)
@@ -191,7 +342,7 @@ function canSetOptions(
   const relevantText = omitJvmOptions(text);
   if (visited.size === 0 && !/[$]\(|`/.test(relevantText)) return false;
   if (isOptionCommand(text)) return true;
-  const name = /^(?:(?:export|local|readonly|declare)(?: -\w+)* )?(\w+)\+?=/.exec(text)?.[1];
+  const name = ASSIGNMENT.exec(text)?.[1];
   if (name === undefined || visited.has(name)) return false;
   visited.add(name);
   return allCommands.some(
@@ -199,6 +350,51 @@ function canSetOptions(
       hasReference(omitJvmOptions(command.text), name) &&
       !SOURCE_COMMAND.test(command.text) &&
       canSetOptions(command.text, allCommands, optionVariables, visited),
+  );
+}
+
+/** Returns a command and the later commands that use its result through variables or `$?`. */
+function findDependentCommands(command: ShellCommand, allCommands: readonly ShellCommand[]): ShellCommand[] {
+  const dependents = [command];
+  for (let index = allCommands.indexOf(command) + 1; index < allCommands.length; index++) {
+    const { text } = allCommands[index];
+    const names = dependents.flatMap((dependent) => ASSIGNMENT.exec(dependent.text)?.[1] ?? []);
+    const usesStatus = text.includes("$?") && dependents.at(-1) === allCommands[index - 1];
+    if (usesStatus || names.some((name) => hasReference(omitJvmOptions(text), name)))
+      dependents.push(allCommands[index]);
+  }
+  return dependents;
+}
+
+/** Returns true if a command is the condition of a block that sets server options or sources a file. */
+function canSkipOptions(
+  { origin }: ShellCommand,
+  optionVariables: readonly string[],
+  values: Environment,
+): boolean {
+  const [, path, line] = /^(.*) line (\d+)$/s.exec(origin) ?? [];
+  if (path === undefined) return false;
+  const lines = readCode(path)
+    .split("\n")
+    .slice(Number(line) - 1);
+  const count = (text: string, keywords: string): number =>
+    text.match(new RegExp(`(?:^|[;&|]|then |else |do )\\s*(?:${keywords})(?![^\\s;])`, "g"))?.length ?? 0;
+  let depth = count(lines[0] ?? "", "elif");
+  const end = lines.findIndex((text, index) => {
+    depth += count(text, "if|case|while|until|for|[{]") - count(text, "fi|esac|done|[}]");
+    // A condition can continue on the next line, and `then` shows that it started on an earlier line.
+    if (depth === 0 && count(text, "then") > count(text, "fi")) depth = 1;
+    return depth <= 0 && !/(\\|&&|\|)\s*$/.test(text) && count(lines[index + 1] ?? "", "then") === 0;
+  });
+  const block = lines.slice(0, end === -1 ? undefined : end + 1).join("\n");
+  if (!/&&|\|\||\b(then|case|do)\b/.test(block)) return false;
+  const code = omitJvmOptions(/\breturn\b/.test(block) ? lines.join("\n") : block);
+  const expandedCode = code.replace(/\$\{?(\w+)/g, (_, name: string) =>
+    optionVariables.includes(name) ? "" : ` ${values[name] ?? ""}`,
+  );
+  return (
+    SERVER_OPTION.test(expandedCode) ||
+    /(?:^|[;&|{)]|\b(?:then|else|do) )[ \t]*(?:\.|source|eval) |JVMFLAGS\+?=.*(?:\$\(|`)/m.test(code)
   );
 }
 
@@ -257,9 +453,9 @@ function findLostOption(
     if (arg === undefined || isClientVariable(name) || (!isRead && isReferenced(name))) continue;
     return new ZabraError(
       `${findOptionOrigin(results, arg) ?? findAssignmentIn(results, name)}: the server would start without ` +
-        `${arg.split("=")[0]}, because ${isRead ? "the script did not pass it on in" : "it does not read"} ${name}`,
+        `${arg.split("=")[0]}, because ${isRead ? `${name} is overwritten, or is not set for every way of starting` : `it does not read ${name}`}`,
       isRead
-        ? `assign the variable only as ${name}="$${name} ...", save the file as UTF-8 with LF line endings, ` +
+        ? `assign the variable only as ${name}="$${name} ...", for both start and start-foreground, ` +
             "and name its directory with zkServer.sh --config"
         : "add the option to SERVER_JVMFLAGS instead, or to CLIENT_JVMFLAGS if it is meant for zkCli.sh",
     );
@@ -284,13 +480,16 @@ function findOverwrittenOption(results: readonly ShellResult[], settings: Settin
 }
 
 function isMissingSecurityOption(arg: string, settings: Settings): boolean {
+  return isSecurityOption(arg) && !settings.properties.has(arg.slice(2).split("=")[0]);
+}
+
+function isSecurityOption(arg: string): boolean {
   const property = /^-D([^=]+)/.exec(arg)?.[1] ?? "";
   const spec = findSettingSpec(property.replace(/^zookeeper\./, ""));
   return (
     isServerProperty(property) &&
     spec?.support === "supported" &&
-    (isSecuritySetting(property) || spec.type === "host") &&
-    !settings.properties.has(property)
+    (isSecuritySetting(property) || spec.type === "host")
   );
 }
 

@@ -1,7 +1,7 @@
 // Runs options files such as java.env in a shell, as ZooKeeper's zkEnv.sh does, and records what they did.
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { quoteShellArg } from "../../node/shellQuote.ts";
+import { quoteShellArg, splitShellArgs } from "../../node/shellQuote.ts";
 import { bytesPerMebibyte } from "../../util/byteSizes.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -11,6 +11,21 @@ export interface ShellFile {
   readonly path: string;
   /** The text to run instead, if a shell cannot read the file's encoding or line endings. */
   readonly convertedText: string | null;
+  /** The text to run if the shell's user owns the file but has no access to its directory. */
+  readonly fallbackText?: string;
+}
+
+export interface ShellUser {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+export interface ShellOptions {
+  readonly env: Environment;
+  /** The values of `$0` and `$1`. */
+  readonly args: readonly [scriptPath: string, subcommand: string];
+  /** The default is the current user. */
+  readonly user: ShellUser | undefined;
 }
 
 /** A command that the shell ran. Only Bash reports commands. With sh, the whole file counts as one. */
@@ -21,6 +36,8 @@ export interface ShellCommand {
   readonly text: string;
   /** What the command wrote to standard error. May contain secrets. */
   readonly stderr: string;
+  /** True if an argument is an unreadable file or a dangling link. Requires Bash 4.1 or later. */
+  readonly hasUnreadableFile: boolean;
 }
 
 export interface ShellResult {
@@ -30,6 +47,7 @@ export interface ShellResult {
   readonly variables: ReadonlyMap<string, string> | null;
 }
 
+const nobodyGid = 65534;
 const timeoutMs = 30_000;
 const maxOutputBytes = 64 * bytesPerMebibyte;
 const convertedPath = "/dev/fd/8";
@@ -39,21 +57,39 @@ const convertedPath = "/dev/fd/8";
  */
 const debugTrap =
   '{ set +xv; } 2>/dev/null; [ "$BASH_SUBSHELL" != 0 ] || ' +
-  'zabra_record command "${BASH_SOURCE-}" "$LINENO" "$BASH_COMMAND"';
+  'zabra_record command "${BASH_SOURCE-}" "$LINENO" "$BASH_COMMAND"; [ -z "${BASH_XTRACEFD-}" ] || set -x';
+/** Reads paths and prints those that cannot be read, unless they are known not to exist. */
+const printUnreadablePaths = `while IFS= read -r path; do
+  p=$path; case $p in /*) ;; *) p=$PWD/$p ;; esac
+  while [ -n "$p" ] && [ ! -e "$p" ] && [ ! -L "$p" ]; do p=\${p%/*}; done
+  if [ -d "$p/" ]; then [ -x "$p/" ]; else [ -r "$p" ]; fi || printf '%s\\n' "$path"
+done`;
+
+/** Returns the user with this ID, or undefined if this process cannot start a shell as that user. */
+export function findShellUser(uid: number): ShellUser | undefined {
+  if (process.getuid?.() !== 0) return undefined;
+  // The file's group is not used, because the owner may not be a member.
+  const { status, stdout } = spawnSync("/bin/sh", ["-c", `command -p id -g ${uid}`], { encoding: "utf8" });
+  const user = { uid, gid: status === 0 ? Number(stdout) : nobodyGid };
+  try {
+    return spawnSync("/bin/sh", ["-c", ":"], { ...user, env: {} }).status === 0 ? user : undefined;
+  } catch {
+    // Node rejects IDs above 2^31.
+    return undefined;
+  }
+}
 
 /**
  * Sources the files in order in one shell: Bash, or sh if there is no Bash. The results end with the first
  * file that does not finish. Throws {@link ZabraError} if no shell can be started.
- *
- * @param scriptPath The value of `$0`.
  */
 export function runShellFiles(
   files: readonly ShellFile[],
-  env: Environment,
-  scriptPath: string,
+  { env, args: scriptArgs, user }: ShellOptions,
 ): ShellResult[] {
   const marker = randomUUID();
   const options = {
+    ...user,
     // The script is not an argument, because other users can read arguments.
     input: buildScript(files, marker),
     // The callers recognize the shell's error messages only in English.
@@ -66,8 +102,11 @@ export function runShellFiles(
   };
   for (const shell of ["bash", "/bin/bash", "/bin/sh"]) {
     const args = [...(shell.endsWith("bash") ? ["--norc"] : []), "-c", 'eval "$(command -p cat)"'];
-    const { error, stderr } = spawnSync(shell, [...args, scriptPath, "start"], options);
-    if (stderr) return parseOutput(stderr.toString(), files, marker);
+    const { error, stdout, stderr } = spawnSync(shell, [...args, ...scriptArgs], options);
+    if (stderr) {
+      const traces = stdout.toString().split(marker).slice(1);
+      return parseOutput(stderr.toString(), files, marker, findUnreadableFiles(traces, user));
+    }
     if (getErrorCode(error) !== "ENOENT" && getErrorCode(error) !== "EACCES")
       throw new ZabraError(
         `${files[0].path}: cannot start ${shell} to run this file (${getErrorCode(error)})`,
@@ -81,19 +120,48 @@ export function runShellFiles(
 }
 
 /**
+ * Returns for each trace whether its commands name an unreadable file. The error output is not enough,
+ * because `2>/dev/null` and `[ -r file ]` hide the error.
+ */
+function findUnreadableFiles(traces: readonly string[], user: ShellUser | undefined): boolean[] {
+  const pathsByTrace = traces.map((trace) =>
+    trace
+      .split("\n")
+      .filter((line) => /^\++ (?!set |echo |printf |export )/.test(line))
+      .flatMap((line) => splitShellArgs(line).slice(2))
+      .filter((arg) => /^[^-][^=]*$/.test(arg)),
+  );
+  const paths = new Set(pathsByTrace.flat().filter((arg) => /[./]/.test(arg)));
+  if (paths.size === 0 || process.platform === "win32") return [];
+  const input = `${[...paths].join("\n")}\n`;
+  const { stdout } = spawnSync("/bin/sh", ["-c", printUnreadablePaths], {
+    ...user,
+    input,
+    timeout: timeoutMs,
+  });
+  const unreadablePaths = new Set(String(stdout).split("\n"));
+  return pathsByTrace.map((args) => args.some((arg) => unreadablePaths.has(arg)));
+}
+
+/**
  * The script writes its records to standard error, so that each command's error output follows its record.
- * A record is the marker, then fields that end with NUL.
+ * A record is the marker, then fields that end with NUL. Standard output has one marker for each record,
+ * followed by the trace of the expanded command.
  */
 function buildScript(files: readonly ShellFile[], marker: string): string {
-  const sourceCommands = files.map(({ path, convertedText }) =>
-    convertedText === null
-      ? `. ${quoteShellArg(path)}`
-      : `. ${convertedPath} 8<<'${marker}'\n${convertedText}\n${marker}`,
-  );
+  const sourceText = (text: string): string => `. ${convertedPath} 8<<'${marker}'\n${text}\n${marker}`;
+  const sourceCommands = files.map(({ path, convertedText, fallbackText }) => {
+    if (convertedText !== null) return sourceText(convertedText);
+    const quotedPath = quoteShellArg(path);
+    return fallbackText === undefined
+      ? `. ${quotedPath}`
+      : `if [ -r ${quotedPath} ]; then . ${quotedPath}; else ${sourceText(fallbackText)}\nfi`;
+  });
   const printVariables = "zabra_variables";
   return [
-    "exec 7>&2 >/dev/null </dev/null",
-    `zabra_record() { printf '%s\\0' ${marker} "$@" >&7; }`,
+    "exec 7>&2 6>&1 >/dev/null </dev/null",
+    "case $BASH_VERSION in '' | [23].* | 4.0*) ;; *) BASH_XTRACEFD=6 PS4='+ ' ;; esac",
+    `zabra_record() { printf '%s\\0' ${marker} "$@" >&7; echo ${marker} >&6; }`,
     // Words of `set` that only look like names are harmless, because unset variables are skipped.
     `${printVariables}() (`,
     "  set -f; unset IFS",
@@ -110,18 +178,23 @@ function buildScript(files: readonly ShellFile[], marker: string): string {
     ...sourceCommands.flatMap((command) => [
       `set -a; [ -z "$BASH_VERSION" ] || { set -T; trap '${debugTrap}' DEBUG; }`,
       command,
-      'set +euxv; [ -z "$BASH_VERSION" ] || trap - DEBUG',
+      'set +euv; [ -z "$BASH_VERSION" ] || trap - DEBUG; set +x',
       printVariables,
     ]),
   ].join("\n");
 }
 
-function parseOutput(output: string, files: readonly ShellFile[], marker: string): ShellResult[] {
+function parseOutput(
+  output: string,
+  files: readonly ShellFile[],
+  marker: string,
+  hasUnreadableFile: readonly boolean[],
+): ShellResult[] {
   const results: ShellResult[] = [];
   let previous: ReadonlyMap<string, string> | null = null;
   let variables = new Map<string, string>();
   let commands: ShellCommand[] = [];
-  for (const record of output.split(`${marker}\0`).slice(1)) {
+  for (const [index, record] of output.split(`${marker}\0`).slice(1).entries()) {
     const [kind, ...fields] = record.split("\0");
     const { path } = files[Math.min(results.length, files.length - 1)];
     if (kind === "variable") variables.set(fields[0], fields[1]);
@@ -133,13 +206,14 @@ function parseOutput(output: string, files: readonly ShellFile[], marker: string
         origin,
         text: isOwnCommand ? "" : text,
         stderr: stderr.replaceAll(convertedPath, path),
+        hasUnreadableFile: !isOwnCommand && hasUnreadableFile.at(index) === true,
       });
     } else {
       const changed = [...variables].filter(([name, value]) => previous?.get(name) !== value);
       if (previous !== null) results.push({ path, commands, variables: new Map(changed) });
       [previous, variables] = [variables, new Map()];
       const nextPath = files.at(results.length)?.path ?? path;
-      commands = [{ origin: nextPath, text: "", stderr: fields[0] ?? "" }];
+      commands = [{ origin: nextPath, text: "", stderr: fields[0] ?? "", hasUnreadableFile: false }];
     }
   }
   const unfinishedFile = files.at(results.length);

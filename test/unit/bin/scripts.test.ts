@@ -178,6 +178,14 @@ describe("the ZooKeeper-compatible scripts", function () {
         expect(runScript("zkServer.sh start").stdout).to.include("FAILED TO START");
       });
 
+    it("define ZOOKEEPER_PREFIX for java.env, and run it as for a start on restart", () => {
+      writeFakeProgram('echo "$JVMFLAGS"; exit 2');
+      writeTextFile("conf/java.env", 'JVMFLAGS="$1 $ZOOKEEPER_PREFIX"');
+      expect(runScript("zkServer.sh restart").stderr)
+        .to.include("start HOME/bin/..\n")
+        .and.to.include("no server was stopped");
+    });
+
     it("pass on options that java.env sets after `set +a`", () => {
       writeTextFile("conf/java.env", `set +a\nSERVER_JVMFLAGS=${saslOption}`);
       expect(runScript("zkServer.sh start-foreground").stdout).to.include(saslOption);

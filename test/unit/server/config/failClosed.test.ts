@@ -4,6 +4,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -57,6 +58,11 @@ describe("the security configuration", function () {
       "in an if": `if [ -f "$ZOOCFGDIR/zoo.cfg" ]; then\n  ${assignment}\nfi`,
       "in a sourced file": '. "$(dirname "${BASH_SOURCE[0]}")/extra"',
       "from a command": `JVMFLAGS=$(echo ${option})`,
+      "under ZOOKEEPER_PREFIX": `f=$ZOOKEEPER_PREFIX/$(basename "$ZOOCFGDIR")/extra\nif [ -f "$f" ]; then . "$f"; fi`,
+      "under ZOOBINDIR without a bin directory": `f=$ZOOBINDIR/../$(basename "$ZOOCFGDIR")/extra\n[ -f "$f" ] && . "$f"`,
+      "for both start commands": `case $1 in start*) ${assignment} ;; esac`,
+      "after absent optional files": `[ -f /missing ] && . /missing\n. /missing 2>/dev/null\n${assignment}`,
+      "after a failed condition for JVM options": `if [ "$(missing-command)" = a ]; then\nJVMFLAGS="$JVMFLAGS -Xss1m"\nfi\n[ -f /missing ] && . /missing\n${assignment}`,
       "in a function": `f() { ${assignment}; }\nf`,
       "before a false condition": `${assignment}\n[ -f /missing ] && . /missing`,
       "after a condition that is false": `OPTS=-Dzookeeper.enforce.auth.enabled=true\nif false; then JVMFLAGS=$OPTS; fi\n${assignment}`,
@@ -80,6 +86,11 @@ describe("the security configuration", function () {
     /** The mistake is on line 2. */
     const rejectedCases: Record<string, string> = {
       "a missing sourced file": ". /missing",
+      "a failed condition": `if [ "$(missing-command)" = a ]; then\n${assignment}\nfi`,
+      "a failed condition with an else": `if ! missing-command\nthen\n:\nelse\n${assignment}\nfi`,
+      "a failed condition in a variable": `H=$(missing-command)\ncase $H in\na) ${assignment} ;;\nesac`,
+      "a failed condition for a return": `missing-command || return\n${assignment}`,
+      "an option for start-foreground only": `[ "$1" != start-foreground ] || ${assignment}`,
       "a syntax error": `fi ${password}`,
       "an unterminated quote": `JVMFLAGS="${password}`,
       "an exit": "exit 0",
@@ -100,6 +111,63 @@ describe("the security configuration", function () {
         expect(getError()).to.include(`${path} line 2:`).and.not.include("hunter2");
         expect(load({ isReadOnly: true }).warnings.join()).not.to.include("hunter2");
       });
+
+    for (const text of [
+      '. "$F" 2>/dev/null',
+      '[ -r "$F" ] && . "$F"',
+      'JVMFLAGS=$(cat "$F" 2>/dev/null)',
+      `if grep -qs a "$F"; then ${assignment}; fi`,
+    ])
+      it(`prevents startup if an unreadable file is hidden by ${text}`, () => {
+        const path = write("java.env", `F=$ZOOCFGDIR/locked\n${text}`);
+        chmodSync(write("locked", assignment), 0);
+        chmodSync(dir, 0o755);
+        // Root can read every file, but runs java.env as its owner.
+        if (process.getuid?.() === 0) chownSync(path, 12345, 12345);
+        expect(getError()).to.include(`${path} line 2: this command names a file that cannot be read`);
+      });
+
+    it("runs as its owner, and as a start only for a start", function () {
+      skipUnless(this, "chown");
+      chownSync(write("java.env", `echo "$(id -u) $(id -G) $1" >${dir}/ran`), 12345, 0);
+      chownSync(dir, 12345, 0);
+      for (const [input, subcommand] of [
+        [{ isReadOnly: true }, "status"],
+        [{ isMonitoring: true }, "status"],
+        [{}, "start-foreground"],
+      ] as const) {
+        load(input);
+        expect(readFileSync(join(dir, "ran"), "utf8")).to.equal(`12345 65534 ${subcommand}\n`);
+      }
+    });
+
+    it("is applied if its owner has no access to the directory", function () {
+      skipUnless(this, "chown");
+      chownSync(write("java.env", assignment), 12345, 12345);
+      expect(load().config.audit.enabled).to.equal(true);
+    });
+
+    it("runs no command for monitoring if the shell cannot run as the owner", function () {
+      skipUnless(this, "chown");
+      const command = `touch ${dir}/ran`;
+      chownSync(write("zookeeper-env.sh", command), 12346, 12346);
+      const text = `JVMFLAGS="$(${command})"\nJVMFLAGS=a ${command}\nJVMFLAGS=a;${command}\n${assignment}`;
+      chownSync(write("java.env", text), 12345, 12345);
+      expect(load({ isReadOnly: true }).config.audit.enabled).to.equal(true);
+      expect(getError()).to.include("the same owner");
+      expect(existsSync(join(dir, "ran"))).to.equal(false);
+    });
+
+    it("prevents startup with zabra if java.env overwrites an option of zookeeper-env.sh", () => {
+      write("zookeeper-env.sh", assignment);
+      write("java.env", "SERVER_JVMFLAGS=-Xmx1g");
+      expect(getError()).to.match(/zookeeper-env\.sh line 1: the server would start without/);
+    });
+
+    it("is applied with zkServer.sh despite a byte order mark", () => {
+      write("java.env", `\ufeff${assignment}`);
+      expect(load({ env: { ZABRA_ENV_FILES: dir } }).config.audit.enabled).to.equal(true);
+    });
 
     it("names the line in a sourced file", () => {
       const path = write("extra", "\n\nJVMFLAGS=-Dzookeeper.audit.enable=1");
