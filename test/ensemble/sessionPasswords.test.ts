@@ -67,7 +67,8 @@ describe("session passwords", function () {
 
     it("has its own secret in memory", async () => {
       const memoryServer = await startServer();
-      const session = await open(memoryServer.port).finally(() => memoryServer.stop());
+      const session = await open(memoryServer.port);
+      await memoryServer.stop();
       expect(isSecret(session)).to.equal(true);
     });
 

@@ -106,9 +106,9 @@ describe("file modes", function () {
     for (const path of listPaths(versionDir)) expect(statSync(path).uid, path).to.equal(otherUid);
   });
 
-  it("are kept when a state file is rewritten, but other users lose access to historyId", async function () {
+  it("are kept when a state file is rewritten, but other users lose access to sessionSecret", async function () {
     skipUnless(this, "chown");
-    for (const [name, mode] of Object.entries({ currentEpoch: "664", historyId: "660" })) {
+    for (const [name, mode] of Object.entries({ currentEpoch: "664", sessionSecret: "660" })) {
       writeForeignFile(join(dir, name), "1", 0o664);
       await replaceTextFile(nodeFileSystem, dir, name, "2");
       expect(getAccess(join(dir, name))).to.equal(`${mode} ${otherUid}:${otherGid}`);
@@ -116,9 +116,9 @@ describe("file modes", function () {
   });
 
   it("do not come from a leftover temporary file", async () => {
-    writeFileSync(join(dir, "historyId.tmp"), "");
-    await replaceTextFile(nodeFileSystem, dir, "historyId", "2");
-    expect(getMode(join(dir, "historyId"))).to.equal("640");
+    writeFileSync(join(dir, "sessionSecret.tmp"), "");
+    await replaceTextFile(nodeFileSystem, dir, "sessionSecret", "2");
+    expect(getMode(join(dir, "sessionSecret"))).to.equal("640");
   });
 
   it("are not applied to the target of a symlink", async function () {

@@ -251,10 +251,9 @@ export const commands = {
     arguments: { "[size]": "the number of servers, from 2 to 99 (default: 3)" },
     options: {
       port: { ...createIntegerOption(firstPortDescription, 1, 60_000), default: 2181 },
-      consolePort: createIntegerOption(
-        "console port of the first server (default: the first free port from 8080)",
-        1,
-        65_000,
+      consolePort: withDefaultText(
+        createIntegerOption("console port of the first server", 1, 65_000),
+        "the first free port from 8080",
       ),
       dataDir: {
         ...createStringOption("<directory>", "parent directory for the servers' data directories"),

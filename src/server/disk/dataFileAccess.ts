@@ -2,7 +2,7 @@ import { fstat } from "node:fs";
 import { lstat, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { promisify } from "node:util";
-import { historyFileName } from "../../core/storage/fileNames.ts";
+import { sessionSecretFileName } from "../../core/storage/fileNames.ts";
 import { copyFileAccess } from "../../node/fileAccess.ts";
 
 /** The suffix under which `stageFile` writes the new content of a file. */
@@ -32,7 +32,7 @@ export async function setDataFileAccess(fd: number, path: string): Promise<void>
   if (!file || file.ino !== entry?.ino) return;
   if (original) {
     // The identity holds a secret. The server must be able to open each of its files again.
-    const allowedBits = basename(finalPath) === historyFileName ? 0o770 : 0o777;
+    const allowedBits = basename(finalPath) === sessionSecretFileName ? 0o770 : 0o777;
     const { uid, gid } = original;
     return copyFileAccess(fd, { mode: (original.mode & allowedBits) | 0o600, uid, gid });
   }
