@@ -31,7 +31,7 @@ export async function setDataFileAccess(fd: number, path: string): Promise<void>
   // The target of a symlink is not the server's file.
   if (!file || file.ino !== entry?.ino) return;
   if (original) {
-    // The identity holds a secret. The server must be able to open each of its files again.
+    // The server must be able to open each of its files again.
     const allowedBits = basename(finalPath) === sessionSecretFileName ? 0o770 : 0o777;
     const { uid, gid } = original;
     return copyFileAccess(fd, { mode: (original.mode & allowedBits) | 0o600, uid, gid });
