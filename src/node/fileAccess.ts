@@ -17,7 +17,7 @@ export interface FileAccess {
 }
 
 /** The argument of `chown` for an ID that must not change. */
-export const unchangedId = -1;
+const unchangedId = -1;
 
 /** A file that could not keep its group gives the new group only what all other users have. */
 function getPermissions(mode: number, hasSameGroup: boolean): number {

@@ -8,6 +8,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,6 +29,7 @@ import { skipUnless } from "../harness/platform.ts";
 
 const config = { "admin.enableServer": false };
 const [otherUid, otherGid] = [12345, 23456];
+const thirdId = 34567;
 
 const getMode = (path: string): string => (statSync(path).mode & 0o777).toString(8);
 const getAccess = (path: string): string => `${getMode(path)} ${statSync(path).uid}:${statSync(path).gid}`;
@@ -42,8 +44,8 @@ function writeForeignFile(path: string, text: string, mode: number): void {
 
 /** Runs a function with the permissions of another user, who has no part in the files of the test. */
 function runAsThirdUser(run: () => void): void {
-  process.setegid?.(34567);
-  process.seteuid?.(34567);
+  process.setegid?.(thirdId);
+  process.seteuid?.(thirdId);
   try {
     run();
   } finally {
@@ -103,8 +105,40 @@ describe("file modes", function () {
     chownSync(versionDir, otherUid, otherGid);
     await writeData(dir);
     expect(getAccess(versionDir)).to.equal(`755 ${otherUid}:${otherGid}`);
-    for (const path of listPaths(versionDir)) expect(statSync(path).uid, path).to.equal(otherUid);
+    for (const path of listPaths(versionDir)) expect(getAccess(path), path).to.equal(`640 ${otherUid}:${otherGid}`);
   });
+
+  it("give a directory that root creates the owner and group of its parent", async function () {
+    skipUnless(this, "chown");
+    chownSync(dir, otherUid, otherGid);
+    await writeData(dir);
+    expect(getAccess(join(dir, "version-2"))).to.equal(`750 ${otherUid}:${otherGid}`);
+  });
+
+  for (const isTorn of [false, true])
+    it(`let another user of the group start on ${isTorn ? "a torn" : "an intact"} log`, async function () {
+      skipUnless(this, "chown");
+      const [versionDir, logPath] = [join(dir, "version-2"), join(dir, "version-2", "log.1")];
+      await writeData(dir);
+      if (isTorn) truncateSync(logPath, readFileSync(logPath).findLastIndex((byte) => byte !== 0) - 2);
+      writeFileSync(join(versionDir, "historyId.tmp"), "");
+      for (const path of [dir, ...listPaths(dir)]) chownSync(path, otherUid, thirdId);
+      for (const path of [dir, versionDir]) chmodSync(path, 0o775);
+      process.setegid?.(thirdId);
+      process.seteuid?.(thirdId);
+      try {
+        await (await nodeFileSystem.open(join(versionDir, "historyId.tmp"), "w")).close();
+        const server = await startServer({ dataDir: dir, config });
+        const zk = await connect(server.connectString);
+        await zk.create("/a/b");
+        await zk.close();
+        await server.stop();
+      } finally {
+        process.seteuid?.(0);
+        process.setegid?.(0);
+      }
+      expect(getAccess(logPath)).to.equal(`640 ${isTorn ? thirdId : otherUid}:${thirdId}`);
+    });
 
   it("are kept when a state file is rewritten, but other users lose access to sessionSecret", async function () {
     skipUnless(this, "chown");

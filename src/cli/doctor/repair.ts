@@ -1,5 +1,5 @@
 import { constants, existsSync } from "node:fs";
-import { copyFile, lchown, mkdir, readFile, stat } from "node:fs/promises";
+import { copyFile, mkdir, readFile, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { getEpoch } from "../../../protocol/zxidAndHex.ts";
 import { replaceTextFile } from "../../core/storage/atomicFile.ts";
@@ -7,7 +7,8 @@ import { newestLogFileName, parseLogName, parseSnapshotName } from "../../core/s
 import { logHeaderBytes } from "../../core/storage/logFormat.ts";
 import { formatQuarantineDirName } from "../../core/storage/quarantineCorruptData.ts";
 import { fsyncDirectory } from "../../node/durableWrites.ts";
-import { copyFileAccess, dataDirMode, unchangedId } from "../../node/fileAccess.ts";
+import { copyFileAccess, dataDirMode } from "../../node/fileAccess.ts";
+import { setDataDirAccess } from "../../server/disk/dataFileAccess.ts";
 import { DirectoryLock } from "../../server/disk/directoryLock.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { rename } from "../../server/disk/platformFileOps.ts";
@@ -171,8 +172,7 @@ export async function applyRepair(
 async function createBackupDir(path: string): Promise<string> {
   await mkdir(path, { recursive: true, mode: dataDirMode });
   // Repairs often run as root, but the server runs as the owner of the directory.
-  if (process.getuid?.() === 0)
-    await lchown(path, (await stat(dirname(path))).uid, unchangedId).catch(() => undefined);
+  await setDataDirAccess(path);
   await fsyncDirectory(dirname(path));
   return path;
 }

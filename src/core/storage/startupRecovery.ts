@@ -15,7 +15,6 @@ import {
   getFileSize,
   startDatasync,
   wrapDiskErrors,
-  type FileHandle,
   type FileSystem,
 } from "./fileSystem.ts";
 import { consumeFinalSnapshot, readShutdown } from "./finalSnapshot.ts";
@@ -88,7 +87,7 @@ export async function replayLogs(
   for (const [i, log] of neededLogs.entries()) {
     const path = paths[i];
     const isNewestLog = i === neededLogs.length - 1;
-    const file = await fileSystem.open(path, isNewestLog ? "r+" : "r");
+    const file = await fileSystem.open(path, "r");
     // Sync the newest log concurrently with the replay. Each older log was synced before the next one was
     // started.
     const syncPromise = isNewestLog ? startDatasync(file) : Promise.resolve();
@@ -121,11 +120,12 @@ export async function replayLogs(
       checkLogTail(scan, path, isNewestLog, orderChecker.lastZxid, listener);
       isAfterTornLog = scan.end.kind !== "end";
       await syncPromise;
-      if (isNewestLog) await truncateTornTail(file, scan);
     } finally {
       await syncPromise.catch(() => undefined);
       await file.close();
     }
+    if (isNewestLog && !isLogUnwritten(scan) && scan.end.kind !== "end")
+      await truncateTornTail(fileSystem, path, scan);
     if (orderChecker.count > previousTxnCount) replayedLogs.push(log);
     if (isNewestLog && isLogUnwritten(scan)) await removeLog(log);
     else if (i >= lastWrittenIndex && scan.recordCount === 0 && log.zxid !== orderChecker.lastZxid + 1n)
@@ -153,10 +153,15 @@ function isLogUnwritten(scan: LogScan): boolean {
   return scan.end.kind === "empty" || scan.end.kind === "lostHeader";
 }
 
-async function truncateTornTail(file: FileHandle, scan: LogScan): Promise<void> {
-  if (isLogUnwritten(scan) || scan.end.kind === "end") return;
-  await file.truncate(scan.validEndOffset);
-  await datasync(file);
+/** Only this repair needs write access to the log, which another user may have written. */
+async function truncateTornTail(fileSystem: FileSystem, path: string, scan: LogScan): Promise<void> {
+  const file = await fileSystem.open(path, "r+");
+  try {
+    await file.truncate(scan.validEndOffset);
+    await datasync(file);
+  } finally {
+    await file.close();
+  }
 }
 
 /** Accepts a clean end, warns about a torn write, and throws if acknowledged transactions may be corrupt. */

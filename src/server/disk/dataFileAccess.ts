@@ -1,8 +1,9 @@
-import { fstat } from "node:fs";
-import { lstat, stat } from "node:fs/promises";
-import { basename, dirname } from "node:path";
+import { constants, fstat } from "node:fs";
+import { copyFile, lchown, lstat, open, rename, rm, stat } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { sessionSecretFileName } from "../../core/storage/fileNames.ts";
+import { parseLogName, sessionSecretFileName } from "../../core/storage/fileNames.ts";
+import { fsyncDirectory } from "../../node/durableWrites.ts";
 import { copyFileAccess } from "../../node/fileAccess.ts";
 
 /** The suffix under which `stageFile` writes the new content of a file. */
@@ -12,8 +13,8 @@ const tempSuffix = ".tmp";
  * Sets the access of a file that was just opened to be written from its start, before it has any content.
  *
  * - A temporary file gets the mode and owner of the file that it will replace.
- * - Any other file that root creates belongs to the owner of its directory. Otherwise, a server that was
- *   started once with sudo would leave files that the usual user cannot read.
+ * - Any other file that root creates gets the owner and group of its directory. Otherwise, a server that was
+ *   started once with sudo would leave files that the usual user and a backup job cannot read.
  */
 export async function setDataFileAccess(fd: number, path: string): Promise<void> {
   const isTemp = path.endsWith(tempSuffix);
@@ -36,8 +37,53 @@ export async function setDataFileAccess(fd: number, path: string): Promise<void>
     const { uid, gid } = original;
     return copyFileAccess(fd, { mode: (original.mode & allowedBits) | 0o600, uid, gid });
   }
-  const uid = directory?.uid ?? file.uid;
+  const { uid, gid } = directory ?? file;
   // A temporary file that a crash left behind still has its earlier mode.
-  if (uid !== file.uid || (file.mode & 0o007) !== 0)
-    await copyFileAccess(fd, { mode: file.mode & 0o770, uid, gid: file.gid });
+  if (uid !== file.uid || gid !== file.gid || (file.mode & 0o007) !== 0)
+    await copyFileAccess(fd, { mode: file.mode & 0o770, uid, gid });
+}
+
+/** Gives a directory that root has just created the owner and group of its parent. */
+export async function setDataDirAccess(path: string): Promise<void> {
+  if (process.geteuid?.() !== 0) return;
+  const [directory, { uid, gid }] = await Promise.all([lstat(path), stat(dirname(path))]);
+  if (directory.uid !== uid || directory.gid !== gid) await lchown(path, uid, gid).catch(() => undefined);
+}
+
+/**
+ * Makes another user's log or leftover temporary file writable, which needs only write access to the
+ * directory. A log is replaced with a copy, and a temporary file is removed. Returns false for any other file,
+ * or if a step fails.
+ */
+export async function takeOverFile(path: string): Promise<boolean> {
+  const isTemp = path.endsWith(tempSuffix);
+  if (process.geteuid === undefined || (!isTemp && parseLogName(basename(path)) === null)) return false;
+  try {
+    const original = await lstat(path);
+    if (!original.isFile() || original.uid === process.geteuid()) return false;
+    await (isTemp ? rm(path) : replaceWithCopy(path, original.mode, original.gid));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+async function replaceWithCopy(path: string, mode: number, gid: number): Promise<void> {
+  // ZooKeeper would take any name that starts with "log." for a log.
+  const tempPath = join(dirname(path), `logCopy${tempSuffix}`);
+  await rm(tempPath, { force: true });
+  try {
+    await copyFile(path, tempPath, constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL);
+    const file = await open(tempPath, "r");
+    try {
+      await copyFileAccess(file.fd, { mode: mode | 0o600, uid: (await file.stat()).uid, gid });
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(tempPath, path);
+  } finally {
+    await rm(tempPath, { force: true });
+  }
+  await fsyncDirectory(dirname(path));
 }

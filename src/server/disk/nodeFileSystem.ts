@@ -8,7 +8,7 @@ import { fsyncDirectory, type WarningHandler } from "../../node/durableWrites.ts
 import { dataDirMode } from "../../node/fileAccess.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { setDataFileAccess } from "./dataFileAccess.ts";
+import { setDataDirAccess, setDataFileAccess, takeOverFile } from "./dataFileAccess.ts";
 import { NodeFileHandle, reopenForSyncedWrites } from "./nodeFileHandle.ts";
 import { createFileOps } from "./platformFileOps.ts";
 
@@ -151,7 +151,10 @@ export function createFileSystem(warn?: WarningHandler): FileSystem {
       if (isLog && mode === "r" && (await stat(path).catch(() => null))?.isDirectory() === true)
         throw createMissingTargetError(path);
       try {
-        const fd = await open(path, mode, onRetry);
+        const fd = await open(path, mode, onRetry).catch(async (error: unknown) => {
+          if (mode === "r" || !hasErrorCode(error, "EACCES") || !(await takeOverFile(path))) throw error;
+          return open(path, mode, onRetry);
+        });
         if (mode === "w" || mode === "wx") await setDataFileAccess(fd, path);
         return new NodeFileHandle(fd, isLog && mode !== "r" ? await reopenForSyncedWrites(fd) : null);
       } catch (error) {
@@ -190,6 +193,7 @@ async function ensureDirectory(path: string, warn?: WarningHandler): Promise<voi
     await ensureDirectory(parent, warn);
     return ensureDirectory(path, warn);
   }
+  await setDataDirAccess(path);
   await fsyncDirectory(dirname(path), warn);
 }
 
