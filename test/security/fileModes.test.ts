@@ -105,7 +105,8 @@ describe("file modes", function () {
     chownSync(versionDir, otherUid, otherGid);
     await writeData(dir);
     expect(getAccess(versionDir)).to.equal(`755 ${otherUid}:${otherGid}`);
-    for (const path of listPaths(versionDir)) expect(getAccess(path), path).to.equal(`640 ${otherUid}:${otherGid}`);
+    for (const path of listPaths(versionDir))
+      expect(getAccess(path), path).to.equal(`640 ${otherUid}:${otherGid}`);
   });
 
   it("give a directory that root creates the owner and group of its parent", async function () {

@@ -22,9 +22,15 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { getParentPath } from "../../util/znodePaths.ts";
 import { promptForConfirmation } from "../terminal/confirmationPrompt.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
-import { formatRestrictedAclWarning, planInterimAcls, type AclChange } from "./interimAcls.ts";
+import {
+  createUnauthenticatedError,
+  formatRestrictedAclWarning,
+  planInterimAcls,
+  type AclChange,
+} from "./interimAcls.ts";
 import { correctQuotaData, formatQuotaWarning, isQuotaDataRejected } from "./malformedQuotas.ts";
-import { createRequestSender, explainServerError, isSuperUser } from "./readServerTree.ts";
+import { NewParentAcls } from "./newParentAcls.ts";
+import { createRequestSender, explainServerError, isSuperUser, readIdentities } from "./readServerTree.ts";
 import { findRequestLimit, RequestSizes } from "./requestLimit.ts";
 
 /** Maximum number of transactions in flight. The server executes them in order. */
@@ -54,7 +60,12 @@ export async function writeChanges(
     await send(OpCode.setACL, path, { path, acl: [...acl], version: aclVersions.get(path) ?? version });
     aclVersions.set(path, (version + 1) | 0);
   };
-  await runJobs(interimAcls, maxConcurrentAclWrites, signal, setAcl);
+  await runJobs(interimAcls, maxConcurrentAclWrites, signal, setAcl).catch(async (error: unknown) => {
+    const isRejected = error instanceof ZooKeeperError && error.code === ErrorCode.INVALIDACL;
+    // A server before ZooKeeper 3.7 reveals only now that the session is unauthenticated.
+    const isUnauthenticated = isRejected && aclVersions.size === 0 && (await readIdentities(zk)).length === 0;
+    throw isUnauthenticated ? createUnauthenticatedError(error.path) : error;
+  });
   let writtenCount = 0;
   const deferredAcls: AclChange[] = [];
   function* deferAclChanges(): Generator<Change, undefined> {
@@ -174,6 +185,10 @@ export async function reconcile(
     );
   checkSequenceSkips(summary, options.maxSequenceSkips);
   let maxRequestBytes = await findRequestLimit(zk, summary.requestSizes);
+  const planAcls = () => planInterimAcls(zk, summary.aclsToRestrict, summary.writtenAclPaths, currentZnodes);
+  // Reject a plan that the session cannot finish before asking for confirmation.
+  await planAcls();
+  await summary.newParentAcls.check(zk);
   if (!skipConfirmation && !(await confirm("no changes were made"))) return ExitCode.UNEXPECTED_ERROR;
   const confirmedChanges = new ConfirmedChanges();
   let quotaHeadroomState: "enough" | "needed" | "made" = "enough";
@@ -186,12 +201,7 @@ export async function reconcile(
           ? adaptToServer(planHeadroomChanges(desiredZnodes, currentZnodes))
           : (summary.cachedChanges ?? computeChanges());
       try {
-        const interimAcls = await planInterimAcls(
-          zk,
-          summary.aclsToRestrict,
-          currentZnodes,
-          summary.authEntryPath,
-        );
+        const interimAcls = await planAcls();
         for (const change of interimAcls) onAclRestricted(change);
         await withProgress("writing", () =>
           writeChanges(zk, changesToApply, maxRequestBytes, signal, interimAcls, onAclRestricted),
@@ -252,6 +262,8 @@ const interruptedMessage = `stopped before completion; ${resumeHint}`;
  * attempt.
  */
 function getRetryReason(error: unknown, isLastAttempt: boolean): string {
+  if (error instanceof ZooKeeperError && error.code === ErrorCode.NOAUTH)
+    throw explainServerError(error, " to resume");
   if (!(error instanceof ZooKeeperError) || !retryableErrorCodes.has(error.code))
     throw explainServerError(error, `; ${resumeHint}`);
   const { code, path, message } = error;
@@ -309,7 +321,7 @@ export class ChangeSummary {
   readonly #counts = new Map<ChangeKind, number>();
   readonly #samplePaths = new Map<ChangeKind, string[]>();
   #cachedChanges: Change[] | null = [];
-  readonly #aclChanges: AclChange[] = [];
+  readonly #aclChanges = new Map<string, AclChange>();
   /** Estimated number of transaction log bytes that advancing the sequence counters adds on each server. */
   sequenceSkipBytes = 0;
   readonly requestSizes = new RequestSizes();
@@ -319,8 +331,10 @@ export class ChangeSummary {
   sequenceSkips = 0;
   largestSkip: { readonly path: string; readonly count: number } = { path: "", count: 0 };
 
-  /** The first znode whose new ACL has an entry with the `auth` scheme. */
-  authEntryPath: string | null = null;
+  readonly newParentAcls = new NewParentAcls();
+  /** The paths of the existing znodes that get both a new ACL and new data or children. */
+  readonly writtenAclPaths = new Set<string>();
+  #lastSetPath: string | null = null;
 
   /** Counts all changes, yielding periodically to keep the session alive. */
   static async from(changes: Iterable<Change>, signal?: AbortSignal): Promise<ChangeSummary> {
@@ -345,9 +359,13 @@ export class ChangeSummary {
     this.requestSizes.add(change);
     this.#cachedChanges?.push(change);
     if ((this.#cachedChanges?.length ?? 0) > maxCachedChanges) this.#cachedChanges = null;
-    if (change.kind === "acl") this.#aclChanges.push(change);
-    const acl = change.kind === "create" ? change.znode.acl : change.kind === "acl" ? change.acl : null;
-    if (acl?.some(({ id }) => id.scheme === "auth") === true) this.authEntryPath ??= path;
+    this.newParentAcls.add(change);
+    // A plan lists a znode's data, then its ACL, and then its children.
+    if (kind === "set") this.#lastSetPath = path;
+    if (change.kind === "acl") this.#aclChanges.set(path, change);
+    if (kind === "acl" && path === this.#lastSetPath) this.writtenAclPaths.add(path);
+    if (kind === "create" && this.#aclChanges.has(getParentPath(path)))
+      this.writtenAclPaths.add(getParentPath(path));
     if (change.kind !== "raise") return;
     this.sequenceSkipBytes += change.count * 2 * (Buffer.byteLength(path) + sequenceSkipOverheadBytes);
     this.sequenceSkips += change.count;
@@ -364,7 +382,7 @@ export class ChangeSummary {
    * nor updates their data.
    */
   get aclsToRestrict(): readonly AclChange[] {
-    return this.#counts.has("create") || this.#counts.has("set") ? this.#aclChanges : [];
+    return this.#counts.has("create") || this.#counts.has("set") ? [...this.#aclChanges.values()] : [];
   }
 
   /** Whether there is nothing to write. */

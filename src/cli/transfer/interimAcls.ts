@@ -1,73 +1,74 @@
-import { randomUUID } from "node:crypto";
 import { Perms } from "../../../protocol/flags.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { creatorAllEntry, openAcl } from "../../client/subtree/batchOps.ts";
 import type { Change } from "../../client/subtree/diff.ts";
 import type { ZnodeSource } from "../../client/subtree/znodeSource.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
+import { ipProvider } from "../../core/auth/providers/ip.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { formatCount } from "../terminal/progress.ts";
-import { readAuthSchemes } from "./readServerTree.ts";
+import { readIdentities } from "./readServerTree.ts";
 
 export type AclChange = Extract<Change, { kind: "acl" }>;
 
 /** An ACL entry that grants nothing. Used in place of an empty ACL, which servers reject. */
 const noAccessEntry: ACL = { perms: 0, id: { scheme: "world", id: "anyone" } };
 
-/** The sessions that were unauthenticated until `planAnonymousAcls` added credentials. */
-const temporarilyAuthenticated = new WeakSet<ZooKeeper>();
-
 /**
  * Returns the interim ACLs that apply to existing znodes until their final ACLs are set. An interim ACL
  * grants other clients only the permissions that are in both the current and the final ACL, so an interrupted
  * run exposes neither old nor new data.
  *
- * @param authEntryPath A znode that is to get an ACL with the `auth` scheme, if there is one.
+ * An ACL can name an unauthenticated session only by its address, which other clients may share. Such a
+ * session therefore restricts only the znodes that would expose what it writes, and is rejected unless their
+ * final ACLs let that address read.
+ *
+ * @param writtenPaths The paths of the `changes` whose znodes also get new data or children.
  */
 export async function planInterimAcls(
   zk: ZooKeeper,
   changes: readonly AclChange[],
+  writtenPaths: ReadonlySet<string>,
   currentZnodes: ZnodeSource,
-  authEntryPath: string | null,
 ): Promise<AclChange[]> {
   if (changes.length === 0) return [];
-  const schemes = await readAuthSchemes(zk);
-  if (temporarilyAuthenticated.has(zk) || schemes.every((scheme) => scheme === "ip"))
-    return planAnonymousAcls(zk, changes, authEntryPath);
-  return changes.map((change) => {
+  const restrict = (change: AclChange, ownEntries: readonly ACL[]): AclChange => {
     const currentAcl = currentZnodes.get(change.path)?.acl ?? [];
-    const acl = intersectAcls(currentAcl.length === 0 ? openAcl : currentAcl, change.acl);
-    if (!schemes.includes("super")) acl.push(creatorAllEntry);
+    const acl = [...intersectAcls(currentAcl.length === 0 ? openAcl : currentAcl, change.acl), ...ownEntries];
     return { ...change, acl: acl.length === 0 ? [noAccessEntry] : acl };
-  });
+  };
+  const identities = await readIdentities(zk);
+  if (identities.some(({ scheme }) => scheme === "super"))
+    return changes.map((change) => restrict(change, []));
+  if (identities.some(({ scheme }) => scheme !== "ip"))
+    return changes.map((change) => restrict(change, [creatorAllEntry]));
+  const address = identities.at(0);
+  return changes
+    .filter(({ path, acl }) => writtenPaths.has(path) && !canRead(acl, ({ scheme }) => scheme === "world"))
+    .map((change) => {
+      // A server that does not report identities rejects this entry if the session is unauthenticated.
+      if (address === undefined) return restrict(change, [creatorAllEntry]);
+      if (
+        !canRead(change.acl, ({ scheme, id }) => scheme === "ip" && ipProvider.matches(address.id, id ?? ""))
+      )
+        throw createUnauthenticatedError(change.path);
+      return restrict(change, [{ perms: Perms.ALL, id: address }]);
+    });
 }
 
-/**
- * No ACL can admit an unauthenticated session and exclude all other clients, so the session authenticates
- * with a random password. That password is lost if the command is interrupted. The interim ACL therefore
- * includes the whole final ACL, whose users can finish the work, and a znode that anyone may read gets none.
- */
-async function planAnonymousAcls(
-  zk: ZooKeeper,
-  changes: readonly AclChange[],
-  authEntryPath: string | null,
-): Promise<AclChange[]> {
-  const privateChanges = changes.filter(
-    ({ acl }) => !acl.some(({ perms, id }) => id.scheme === "world" && (perms & Perms.READ) !== 0),
+function canRead(acl: readonly ACL[], isReader: (id: ACL["id"]) => boolean): boolean {
+  return acl.some(({ perms, id }) => (perms & Perms.READ) !== 0 && isReader(id));
+}
+
+export function createUnauthenticatedError(path: string): ZabraError {
+  return new ZabraError(
+    `${path}: an unauthenticated session would have to write this znode before it restricts its ACL, which ` +
+      "would expose the data",
+    "authenticate with --auth or --auth-file as a superuser, or as a user whom the new ACL admits. For an ip " +
+      "ACL, you can instead run the command from an address that the ACL admits",
+    { code: "FAILED" },
   );
-  if (privateChanges.length > 0 && !temporarilyAuthenticated.has(zk)) {
-    // The entry would admit only the random password.
-    if (authEntryPath !== null)
-      throw new ZabraError(
-        `${authEntryPath}: an ACL with the auth scheme needs an authenticated session`,
-        "authenticate with --auth or --auth-file, or name the users in the ACL",
-        { code: "FAILED" },
-      );
-    await zk.addAuth("digest", `zabra-temporary:${randomUUID()}`);
-    temporarilyAuthenticated.add(zk);
-  }
-  return privateChanges.map((change) => ({ ...change, acl: [...change.acl, creatorAllEntry] }));
 }
 
 /** Returns the warning to print if the command exits before replacing these interim ACLs. */

@@ -73,13 +73,13 @@ export function createRequestSender(zk: ZooKeeper): RequestSender {
 
 /** Returns whether a session bypasses ACL checks. Returns false if the server is too old to report this. */
 export async function isSuperUser(zk: ZooKeeper): Promise<boolean> {
-  return (await readAuthSchemes(zk)).includes("super");
+  return (await readIdentities(zk)).some(({ scheme }) => scheme === "super");
 }
 
-/** Returns the schemes of a session's identities. Empty if the server is too old to report them. */
-export async function readAuthSchemes(zk: ZooKeeper): Promise<string[]> {
+/** Returns a session's identities. Empty if the server is too old to report them. */
+export async function readIdentities(zk: ZooKeeper): Promise<{ scheme: string; id: string }[]> {
   try {
-    return (await zk.whoAmI()).map(({ scheme }) => scheme);
+    return await zk.whoAmI();
   } catch (error) {
     if (error instanceof UnimplementedError) return [];
     throw error;

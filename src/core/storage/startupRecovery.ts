@@ -10,13 +10,7 @@ import {
   historyFileName,
   shutdownRecordFileName,
 } from "./fileNames.ts";
-import {
-  datasync,
-  getFileSize,
-  startDatasync,
-  wrapDiskErrors,
-  type FileSystem,
-} from "./fileSystem.ts";
+import { datasync, getFileSize, startDatasync, wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 import { consumeFinalSnapshot, readShutdown } from "./finalSnapshot.ts";
 import {
   findDataFiles,

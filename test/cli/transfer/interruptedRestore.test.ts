@@ -4,6 +4,7 @@ import { reconcile } from "../../../src/cli/transfer/applyImportOrRestore.ts";
 import { createSubtreeFilter, readServerTree } from "../../../src/cli/transfer/readServerTree.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import type { AclSpec } from "../../../src/client/operationCodec.ts";
+import type { Tree } from "../../../src/core/tree/tree.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 
 const computeDigest = (user: string): string =>
@@ -42,11 +43,12 @@ describe("an interrupted restore", () => {
    * Backs up /vault with the given ACL and sequence counter, and then deletes /vault. Returns a function that
    * restores the backup.
    */
-  async function backUpAndDeleteVault(acl: AclSpec, sequenceCounter = 0) {
+  async function backUpAndDeleteVault(acl: AclSpec, sequenceCounter = 0, addZnodes?: (tree: Tree) => void) {
     await adminClient.create("/vault", "backed up", { acl });
     const validTree = await readServerTree(adminClient, createSubtreeFilter(["/vault"]));
     const invalidTree = await readServerTree(adminClient, createSubtreeFilter(["/vault"]));
     await adminClient.delete("/vault");
+    addZnodes?.(validTree);
     for (const tree of [validTree, invalidTree])
       tree.create("/vault/item", null, null, 0n, sequenceCounter + 1, 9n, 1n);
     // The server rejects this znode, which interrupts the restore before the final ACLs are set.
@@ -107,24 +109,49 @@ describe("an interrupted restore", () => {
       expect(await readVault(await connectAs("app"))).to.equal("backed up");
     });
 
-  it("does not expose the data that an unauthenticated session restores", async () => {
-    const restore = await backUpAndDeleteVault(createUserAcl("app"));
+  for (const [name, acl] of [
+    ["user", createUserAcl("app")],
+    ["address", [{ scheme: "ip", id: "10.0.0.0/8", perms: "cdrwa" }]],
+  ] as const)
+    it(`changes nothing if an unauthenticated session would expose the data of another ${name}`, async () => {
+      const restore = await backUpAndDeleteVault(acl);
+      await adminClient.create("/vault", "live");
+      const before = await adminClient.getAcl("/vault");
+      expect(await restore(await connectAs(), { isInterrupted: false }).catch(String)).to.include(
+        "/vault: an unauthenticated session",
+      );
+      expect(await adminClient.getAcl("/vault")).to.deep.equal(before);
+    });
+
+  it("changes nothing if the ACL of a new parent would lock the session out", async () => {
+    const restore = await backUpAndDeleteVault(createUserAcl("app"), 0, (tree) => {
+      const acl = [{ perms: 31, id: { scheme: "digest", id: computeDigest("app") } }];
+      tree.create("/vault/parent", null, acl, 0n, 1, 7n, 1n);
+      tree.create("/vault/parent/child", null, acl, 0n, 1, 8n, 1n);
+    });
     await adminClient.create("/vault", "live");
-    await restore(await connectAs(), { isInterrupted: true });
-    const appClient = await connectAs("app");
-    expect([await readVault(anonymousClient), await readVault(appClient)]).to.deep.equal([
-      "NoAuthError",
-      "backed up",
-    ]);
-    await restore(appClient, { isInterrupted: false });
-    expect((await adminClient.getAcl("/vault")).acl).to.have.length(1);
+    const before = await adminClient.getAcl("/vault");
+    expect(await restore(await connectAs("operator"), { isInterrupted: false }).catch(String)).to.include(
+      "/vault/parent: the new znode's ACL",
+    );
+    expect(await adminClient.getAcl("/vault")).to.deep.equal(before);
+    await restore(await connectAs("app"), { isInterrupted: false });
+    expect(await readVault(adminClient)).to.equal("backed up");
   });
 
-  it("leaves only the final ACL after an unauthenticated session has finished", async () => {
-    const restore = await backUpAndDeleteVault(createUserAcl("app"));
+  it("restricts a znode to an ip ACL and resumes without the digest scheme", async () => {
+    await Promise.all(clients.splice(0).map((zk) => zk.close()));
+    await server.stop();
+    server = await startServer({ config: { "DigestAuthenticationProvider.enabled": false } });
+    adminClient = await connectAs();
+    const acl = [{ scheme: "ip", id: "127.0.0.0/8", perms: "r" }] as const;
+    const restore = await backUpAndDeleteVault(acl);
     await adminClient.create("/vault", "live");
+    await restore(await connectAs(), { isInterrupted: true });
+    expect((await adminClient.getAcl("/vault")).acl.map(({ scheme }) => scheme)).to.deep.equal(["ip", "ip"]);
     await restore(await connectAs(), { isInterrupted: false });
-    expect((await adminClient.getAcl("/vault")).acl).to.deep.equal(createUserAcl("app"));
+    expect((await adminClient.getAcl("/vault")).acl).to.deep.equal(acl);
+    expect(await readVault(adminClient)).to.equal("backed up");
   });
 
   it("lets an unauthenticated session resume if anyone may read the znode", async () => {
