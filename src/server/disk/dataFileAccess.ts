@@ -52,8 +52,8 @@ export async function setDataDirAccess(path: string): Promise<void> {
 
 /**
  * Makes another user's log or leftover temporary file writable, which needs only write access to the
- * directory. A log is replaced with a copy, and a temporary file is removed. Returns false for any other file,
- * or if a step fails.
+ * directory. A log is replaced with a copy, and a temporary file is removed. Returns false for any other
+ * file, or if a step fails.
  */
 export async function takeOverFile(path: string): Promise<boolean> {
   const isTemp = path.endsWith(tempSuffix);
