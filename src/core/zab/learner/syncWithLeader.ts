@@ -27,7 +27,7 @@ import type { ProposedTxn, RoleListener, SyncHistory } from "../roleInterfaces.t
 
 /** The state of a learner when it connects. */
 export interface LearnerState {
-  /** See `PasswordSwitch.getOffer`. */
+  /** See `PasswordSwitch.onOffer`. */
   readonly offeredSecret?: SessionSecret | null;
   readonly sid: bigint;
   readonly isParticipant: boolean;

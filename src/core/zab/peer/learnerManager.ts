@@ -123,7 +123,7 @@ export class LearnerManager {
         lastLoggedZxid: history.lastLoggedZxid,
         needsSnapshot: history.needsSnapshot || !history.canTruncate,
         hasAbstained,
-        offeredSecret: history.passwordSwitch.getOffer(leaderSid),
+        offeredSecret: history.data.sessionPasswords?.secret ?? null,
         // A designated leader has logged at least the reconfiguration.
         leader: {
           currentEpoch: vote.peerEpoch === unknownEpoch ? getEpoch(vote.zxid) : Number(vote.peerEpoch),

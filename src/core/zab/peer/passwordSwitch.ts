@@ -46,12 +46,7 @@ export class PasswordSwitch {
     if (!this.#config.lastSeen.servers.has(sid)) this.#versionBySid.delete(sid);
   }
 
-  /** Returns the secret for a leader that may have lost its own, whose new key would expire the sessions. */
-  getOffer(leaderSid: bigint): SessionSecret | null {
-    const secret = this.#data.sessionPasswords?.secret ?? null;
-    return this.#versionBySid.get(leaderSid) === 0 && secret?.version !== 0 ? secret : null;
-  }
-
+  /** Each learner offers its secret. If the leader has lost its own, a new key would expire the sessions. */
   onOffer(secret: SessionSecret): void {
     if (!this.#hasKey) this.adopt(secret);
   }

@@ -43,13 +43,7 @@ function setUp({
     stub({
       options: { ...timeouts, sid, hasObserverMasters, maxJuteLength: 1 << 20 },
       config,
-      history: {
-        passwordSwitch: { getOffer: () => null },
-        data,
-        canTruncate,
-        needsSnapshot: false,
-        lastLoggedZxid: data.lastZxid,
-      },
+      history: { data, canTruncate, needsSnapshot: false, lastLoggedZxid: data.lastZxid },
       io: {
         report: (_: string, message: string) => events.push(message),
         master: { dial: noop, flushToLeader: noop, disconnect: () => events.push("disconnect") },

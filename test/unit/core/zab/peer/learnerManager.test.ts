@@ -35,7 +35,6 @@ function setUp() {
     },
     config: { isParticipant: true, committed: config, lastSeen: config },
     history: {
-      passwordSwitch: { getOffer: () => null },
       lastLoggedZxid: 0n,
       applyDeferredTxns: () => undefined,
       data: { epochs: { accepted: 2, current: 1 }, lastZxid: 0n, corruption: null },

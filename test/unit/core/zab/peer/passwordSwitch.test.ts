@@ -97,20 +97,6 @@ describe("PasswordSwitch", () => {
     ]);
   });
 
-  it("offers its secret only to a leader that announces none", () => {
-    const offers = [
-      [1, 0],
-      [1, 1],
-      [1, no],
-      [0, 0],
-    ].map(([version, leaderVersion]) => {
-      const { passwordSwitch } = createMember(version ?? null);
-      passwordSwitch.onNotification(2n, leaderVersion, true);
-      return passwordSwitch.getOffer(2n);
-    });
-    expect(offers).to.deep.equal([{ version: 1, key }, null, null, null]);
-  });
-
   it("takes an offered secret, or creates one, only if it has no key", () => {
     const storedVersions = [null, 1].flatMap((version) =>
       [true, false].map((isOffered) => {
