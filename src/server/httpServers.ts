@@ -1,4 +1,5 @@
 import { getRecorder } from "../console/feed/historyRecorder.ts";
+import { findSessionRejection } from "../console/feed/feedAccess.ts";
 import { addConsoleRoutes } from "../console/feed/staticFiles.ts";
 import { UpgradeGuard } from "../console/feed/webSocketOriginGuard.ts";
 import { getErrorCode, getErrorMessage } from "../util/errorInspection.ts";
@@ -79,7 +80,9 @@ function createAdminPort(admin: AdminConfig, context: AdminContext): HttpPort | 
   addCommandRoutes(router, admin, context, guard);
   if (context.unlistedObserver !== undefined) addMetricsRoute(router, context, null);
   if (admin.isConsoleEnabled)
-    addConsoleRoutes(router, getConsolePath(admin), admin, context.getFaultControllerUrl?.());
+    addConsoleRoutes(router, getConsolePath(admin), admin, context.getFaultControllerUrl?.(), (exchange) =>
+      findSessionRejection(context, guard, exchange),
+    );
   const tls = createAdminTls(admin, log);
   if (tls === undefined) return null;
   guard.certificateAuthenticator.start();

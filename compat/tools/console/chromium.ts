@@ -32,9 +32,13 @@ export function findChromium(): string | undefined {
   });
 }
 
-/** Launches a headless browser. */
-export function launchChromium(executablePath: string): Promise<Browser> {
+/** Launches a headless browser. Playwright cannot navigate to a page in the back/forward cache. */
+export function launchChromium(
+  executablePath: string,
+  { hasBackForwardCache = false } = {},
+): Promise<Browser> {
   // Chromium's sandbox does not work as root, and CI runs as root.
   const isRoot = process.getuid?.() === 0;
-  return chromium.launch({ executablePath, chromiumSandbox: !isRoot, args: launchArgs });
+  const ignoreDefaultArgs = hasBackForwardCache ? ["--disable-back-forward-cache"] : [];
+  return chromium.launch({ executablePath, chromiumSandbox: !isRoot, args: launchArgs, ignoreDefaultArgs });
 }

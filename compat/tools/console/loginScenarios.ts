@@ -1,12 +1,14 @@
-import { doesNotMatch, equal, ok } from "node:assert/strict";
+import { doesNotMatch, equal, match, ok } from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import type { Locator, Page } from "playwright-core";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { TestEnsemble } from "../../../test/ensemble/testEnsemble.ts";
-import { allocatePort, superUser, superUserSettings } from "../../harness/server.ts";
+import { allocatePort, superUser, superUserSettings, type Settings } from "../../harness/server.ts";
+import { findChromium, launchChromium } from "./chromium.ts";
 import { ConsoleServer } from "./consoleServer.ts";
 import { formatProxyUrl, startNginx } from "./nginx.ts";
 import { expectAccessible } from "./pageChecks.ts";
-import { getDataField, getTreeRow, reload, waitForData, type Scenario } from "./scenario.ts";
+import { getDataField, getTreeRow, pollUntil, reload, waitForData, type Scenario } from "./scenario.ts";
 
 const bobCredentials = "bob:password";
 /** Matches every name and value that only bob may read. */
@@ -45,6 +47,46 @@ function createScenario(title: string, test: (proxied: ProxiedConsole) => Promis
   };
 }
 
+/** Creates a scenario that reaches a server with authentication settings through nginx. */
+function createSecuredScenario(
+  title: string,
+  getSettings: () => Promise<Settings>,
+  test: (page: Page, server: ConsoleServer) => Promise<void>,
+): Scenario {
+  return {
+    title: `nginx: ${title}`,
+    needsNginx: true,
+    async run({ page }) {
+      const server = await ConsoleServer.create({
+        ...superUserSettings,
+        "4lw.commands.whitelist": "mntr",
+        ...(await getSettings()),
+      });
+      try {
+        const port = await allocatePort();
+        await using _nginx = await startNginx(port, [server.adminPort]);
+        await page.goto(formatProxyUrl(port));
+        await test(page, server);
+      } finally {
+        await server.destroy();
+      }
+    },
+  };
+}
+
+const getTlsFixture = (name: string): string =>
+  fileURLToPath(new URL(`../../../test/fixtures/tls/${name}`, import.meta.url));
+
+/** Returns the settings of a server whose only client port requires a certificate. */
+const createCertificateSettings = async (): Promise<Settings> => ({
+  clientPort: undefined,
+  clientPortAddress: undefined,
+  secureClientPort: await allocatePort(),
+  secureClientPortAddress: "127.0.0.1",
+  "ssl.keyStore.location": getTlsFixture("server.pem"),
+  "ssl.trustStore.location": getTlsFixture("ca.pem"),
+});
+
 const getButton = (page: Page, name: string): Locator => page.getByRole("button", { name });
 
 async function openView(page: Page, name: string): Promise<void> {
@@ -53,11 +95,15 @@ async function openView(page: Page, name: string): Promise<void> {
   await link.and(page.locator("[aria-current]")).waitFor();
 }
 
-async function submitCredentials(form: Locator, credentials: string): Promise<void> {
+async function enterCredentials(form: Locator, credentials: string): Promise<void> {
   const [name, password] = credentials.split(":");
   await form.getByLabel("Username").fill(name);
   await form.getByLabel("Password").fill(password);
   await form.getByRole("button", { name: "Log in" }).click();
+}
+
+async function submitCredentials(form: Locator, credentials: string): Promise<void> {
+  await enterCredentials(form, credentials);
   await form.getByLabel("Password").waitFor({ state: "detached" });
 }
 
@@ -122,8 +168,118 @@ export const loginScenarios: readonly Scenario[] = [
     equal(await page.evaluate("storedAtLoad"), "{}");
     await expectVaultDenied(page);
   }),
+  createScenario("does not restore a login from the back/forward cache", async ({ url }) => {
+    await using browser = await launchChromium(findChromium() ?? "", { hasBackForwardCache: true });
+    const page = await browser.newPage({ ignoreHTTPSErrors: true });
+    await page.addInitScript(`addEventListener("pageshow", ({ persisted }) => {
+      if (persisted) sessionStorage.restoredHtml = document.body.outerHTML;
+    })`);
+    await page.goto(`${url}#/tree/vault`);
+    await logIn(page);
+    await waitForData(page, "classified value");
+    await getTreeRow(page, "vault").click();
+    await getTreeRow(page, "classified-name").waitFor();
+    await page.goto(`${url}readyz`);
+    await page.evaluate("history.back()");
+    // The evaluation fails while a navigation is in progress.
+    const hasReturned = "'restoredHtml' in sessionStorage && document.querySelector('main') !== null";
+    await pollUntil(() => page.evaluate(hasReturned).catch(() => false), Boolean);
+    await expectNoSecret(page);
+    await expectVaultDenied(page);
+  }),
+  createSecuredScenario(
+    "explains that the server requires a certificate",
+    createCertificateSettings,
+    async (page, server) => {
+      await page
+        .getByRole("status")
+        .getByText(/requires a certificate.*run zabra console/)
+        .waitFor();
+      await pollUntil(
+        async () => server.readLog(),
+        (log) => /rejected a WebSocket .* requires a certificate/.test(log),
+      );
+    },
+  ),
+  createSecuredScenario(
+    "explains that no password works if the server requires SASL",
+    async () => ({
+      "authProvider.sasl": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+      sessionRequireClientSASLAuth: true,
+    }),
+    async (page, server) => {
+      await page
+        .getByRole("status")
+        .getByText(/requires sasl authentication.*run zabra console/)
+        .waitFor();
+      await getButton(page, "Log in").click();
+      await enterCredentials(page.getByRole("dialog"), superUser);
+      await page.getByRole("dialog").getByText("no password can open a session").waitFor();
+      await getButton(page, "Cancel").click();
+      await openView(page, "Sessions");
+      await logInAsAdmin(page);
+      await page.getByText("0 sessions").waitFor();
+      equal(await server.getMetric("connection_request_count"), "0");
+    },
+  ),
+  createSecuredScenario(
+    "waits for a login if the server requires a password",
+    async () => ({ "enforce.auth.enabled": true, "enforce.auth.schemes": "digest" }),
+    async (page, server) => {
+      const prompt = page.getByRole("status").getByText("Log in to browse znodes");
+      await prompt.waitFor();
+      await logIn(page);
+      await getTreeRow(page, "zookeeper").waitFor();
+      await getButton(page, "Log out").click();
+      await prompt.waitFor();
+      equal(await server.getMetric("connection_request_count"), "1");
+    },
+  ),
+  {
+    title: "lets a certificate protect a znode, and never stores an edit of its data",
+    async run({ page: plainPage }) {
+      const server = await ConsoleServer.create({
+        ...(await createCertificateSettings()),
+        "ssl.quorum.keyStore.location": getTlsFixture("server.pem"),
+        "ssl.quorum.trustStore.location": getTlsFixture("ca.pem"),
+        "admin.portUnification": true,
+        "admin.needClientAuth": true,
+      });
+      const [origin, pemFile] = [`https://127.0.0.1:${server.adminPort}`, getTlsFixture("client.pem")];
+      const page = await plainPage
+        .context()
+        .browser()
+        ?.newPage({
+          ignoreHTTPSErrors: true,
+          clientCertificates: [{ origin, certPath: pemFile, keyPath: pemFile }],
+        });
+      try {
+        ok(page);
+        await page.goto(origin);
+        await getTreeRow(page, "zookeeper").waitFor();
+        await getButton(page, "New child").click();
+        const dialog = page.getByRole("dialog");
+        await dialog.getByLabel("Name").fill("vault");
+        match(await dialog.getByRole("option", { name: "Creator only" }).innerText(), /CN=/);
+        await dialog.getByLabel("ACL").selectOption("creator");
+        await getButton(page, "Create").click();
+        await page.getByText(/^x509:/).waitFor();
+        await getButton(page, "Edit").click();
+        await getDataField(page).fill("classified draft");
+        await page.addInitScript("window.storedAtLoad = JSON.stringify({ ...sessionStorage })");
+        ok(await reload(page), "the browser did not ask for confirmation");
+        equal(await page.evaluate("storedAtLoad"), "{}");
+      } finally {
+        await page?.close();
+        await server.destroy();
+      }
+    },
+  },
   createScenario("shows the administrator login and ends it on logout", async ({ page, url }) => {
     await page.goto(`${url}#/configuration`);
+    await enterCredentials(page.getByRole("main"), "super:typo");
+    await page.getByText("Wrong username or password").waitFor();
+    doesNotMatch(await page.getByRole("main").innerText(), /Authorization|openToAnyone/);
     for (const hasUserLogin of [false, true]) {
       await logInAsAdmin(page);
       await page.getByRole("rowheader", { name: "tickTime" }).waitFor();

@@ -387,7 +387,9 @@ export const outcomeScenarios: readonly Scenario[] = [
       await waitForData(page, "old");
       isDown = true;
       disconnect();
-      for (const cancel of [() => clickButton(page, "Cancel"), () => page.keyboard.press("Escape")]) {
+      const escape = (): Promise<void> =>
+        page.keyboard.press("Escape").then(() => clickButton(page, "Discard"));
+      for (const cancel of [() => clickButton(page, "Cancel"), escape]) {
         await createChild(page, "child");
         await cancel();
         await getDialog(page).waitFor({ state: "detached" });

@@ -238,6 +238,31 @@ export const znodeScenarios: readonly Scenario[] = [
     },
   },
   {
+    title: "asks before Escape discards the edited fields of a dialog",
+    async run(context) {
+      const { page, zk } = context;
+      await zk.create("/escaped");
+      await visit(context, "tree/escaped");
+      const dialog = page.getByRole("dialog");
+      for (const [name, label] of [
+        ["New child", "Data"],
+        ["Access", "Entries"],
+      ]) {
+        await page.getByRole("button", { name }).click();
+        await dialog.getByLabel(label).fill("typed");
+        // A page can cancel only the first Escape in a row, so the later ones take another path.
+        for (let i = 0; i < 3; i++) {
+          await page.keyboard.press("Escape");
+          await dialog.getByText("Discard your text?").waitFor();
+        }
+        equal(await dialog.getByLabel(label).inputValue(), "typed");
+        await dialog.getByRole("button", { name: "Discard" }).click();
+        await page.locator("dialog").waitFor({ state: "detached" });
+      }
+      ok(!(await reload(page)), "nothing is unsaved");
+    },
+  },
+  {
     title: "returns to the selected znode from another view",
     async run(context) {
       const { page, zk } = context;

@@ -1,10 +1,13 @@
 import type { ACL } from "../../../protocol/records/client.ts";
 import type { AuthId } from "../../core/auth/authId.ts";
 import type { AccessGuard } from "../../server/admin/auth.ts";
-import type { Caller } from "../../server/admin/forwardedHeaders.ts";
+import { identifyCaller, type Caller } from "../../server/admin/forwardedHeaders.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
+import type { HttpExchange } from "../../server/admin/http/router.ts";
+import { isCertificateRequired } from "../../server/admin/status/dataAccess.ts";
 import { isLoopback } from "../../server/config/hostNames.ts";
 import type { PeerCertificates } from "../../server/tls/certificateVerifier.ts";
+import type { SessionRejection } from "../messages/environment.ts";
 import type { AccessEvent } from "../messages/feed.ts";
 import type { FeedRecorder } from "./historyRecorder.ts";
 
@@ -70,7 +73,14 @@ export class FeedAccess {
     this.#adminCredentials = rejection === null ? credentials : null;
     this.adminState = rejection === null ? "given" : "needed";
     this.#rootAcl = null;
-    return rejection?.error ?? null;
+    if (rejection === null) return null;
+    const { config, unlistedObserver } = this.#context;
+    // The AdminServer's own advice is about HTTP headers, which a login form cannot send.
+    if (unlistedObserver !== undefined || ![401, 403].includes(rejection.status)) return rejection.error;
+    return config.auth.superDigest === undefined
+      ? "Wrong username or password, or the ACL of / does not grant this user all permissions by name. " +
+          "This server has no superuser. To add one, set DigestAuthenticationProvider.superDigest in zoo.cfg."
+      : "Wrong username or password, or this user is not an administrator.";
   }
 
   /**
@@ -91,6 +101,43 @@ export class FeedAccess {
     this.adminState = isAuthorized("ip") ? "free" : isAuthorized(this.#adminCredentials) ? "given" : "needed";
     return this.adminState !== previousState;
   }
+}
+
+export const missingCertificateMessage =
+  "the client port requires a certificate, so a WebSocket does too; connect over HTTPS " +
+  "(admin.needClientAuth=true) with a certificate that ssl.trustStore accepts, or run zabra console with " +
+  "that certificate";
+
+/** Returns true if the server rejects all WebSockets of a client with these certificate identities. */
+export function isCertificateMissing({ config }: AdminContext, identities: readonly AuthId[]): boolean {
+  return identities.length === 0 && isCertificateRequired(config) && config.admin?.openToAnyone !== true;
+}
+
+/** Returns why the server would reject a session that this caller opens without a login, or null. */
+export async function findSessionRejection(
+  context: AdminContext,
+  guard: AccessGuard,
+  { request, certificates }: HttpExchange,
+): Promise<SessionRejection | null> {
+  const { useXForwardedFor, enforceAuthEnabled, enforceAuthSchemes: schemes } = context.config.auth;
+  const { clientAddress } = identifyCaller(request, useXForwardedFor);
+  const { identities, error, isDenied } = await guard.certificateAuthenticator.authenticate(
+    certificates,
+    clientAddress,
+  );
+  const isMissing = isCertificateMissing(context, identities);
+  if (isMissing || isDenied === true) {
+    const cause = isMissing ? missingCertificateMessage : error;
+    return { reason: `The server rejects this browser: ${cause}.`, acceptsPassword: false };
+  }
+  const heldSchemes = ["ip", ...identities.map(({ scheme }) => scheme)];
+  if (!enforceAuthEnabled || heldSchemes.some((scheme) => schemes.includes(scheme))) return null;
+  if (schemes.includes("digest"))
+    return { reason: "The server requires authentication. Log in to browse znodes.", acceptsPassword: true };
+  const reason =
+    `The server requires ${schemes.join(" or ")} authentication, so no password can open a session here. ` +
+    "To browse znodes, run zabra console with those credentials.";
+  return { reason, acceptsPassword: false };
 }
 
 /**

@@ -3,7 +3,7 @@ import type { ServerResponse } from "node:http";
 import { gunzipSync } from "node:zlib";
 import { sendText, type HttpExchange, type HttpRouter } from "../../server/admin/http/router.ts";
 import type { AdminConfig } from "../../server/config/serverConfig.ts";
-import type { ConsoleEnvironment } from "../messages/environment.ts";
+import type { ConsoleEnvironment, SessionRejection } from "../messages/environment.ts";
 
 type RequestAndResponse = Pick<HttpExchange, "request" | "response">;
 
@@ -44,6 +44,7 @@ export function addConsoleRoutes(
   path: string,
   { consoleUrls, isConsoleReadOnly: isReadOnly }: AdminConfig,
   faultControllerUrl: string | undefined,
+  findRejection: (exchange: HttpExchange) => Promise<SessionRejection | null>,
 ): void {
   const activeControllerUrl = isReadOnly ? undefined : faultControllerUrl;
   const webSocketUrls =
@@ -59,7 +60,10 @@ export function addConsoleRoutes(
       (exchange) => sendStaticFile(exchange, name, webSocketUrls),
       { skipsHostCheck: isCrossOriginFile(name) },
     );
-  router.addRoute("GET", `/${environmentFileName}`, ({ response }) => sendConsoleJson(response, environment));
+  router.addRoute("GET", `/${environmentFileName}`, async (exchange) => {
+    const rejection = await findRejection(exchange);
+    sendConsoleJson(exchange.response, rejection === null ? environment : { ...environment, rejection });
+  });
 }
 
 /**

@@ -6,16 +6,12 @@ import type { AccessGuard } from "../../server/admin/auth.ts";
 import { identifyCaller } from "../../server/admin/forwardedHeaders.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
 import { rejectWebSocket } from "../../server/admin/http/requestChecks.ts";
-import { isCertificateRequired } from "../../server/admin/status/dataAccess.ts";
 import type { ClientStream } from "../../server/net/clientSocket.ts";
 import type { PeerCertificates } from "../../server/tls/certificateVerifier.ts";
-import type { WebSocketPeer } from "./feedAccess.ts";
+import { isCertificateMissing, missingCertificateMessage, type WebSocketPeer } from "./feedAccess.ts";
 import { FeedHub } from "./feedConnections.ts";
 import { ReadOnlyFilter } from "./readOnlyFilter.ts";
 
-const missingCertificateMessage =
-  "the client port requires a certificate, so a WebSocket does too; connect over HTTPS with a certificate " +
-  "that ssl.trustStore accepts, or run zabra console with that certificate";
 const lengthPrefixBytes = 4;
 /** WebSocket close codes (RFC 6455). */
 const normalClosureCode = 1000;
@@ -143,6 +139,9 @@ const maxConsoleMessageBytes = 256 * 1024;
 /** WebSocket close code (RFC 6455). */
 const tryAgainLaterCode = 1013;
 
+/** Minimum time between warnings about missing certificates. An open console retries every second. */
+const warningIntervalMs = 600_000;
+
 /** A connection that has requested a WebSocket upgrade. */
 interface UpgradeRequest {
   readonly request: IncomingMessage;
@@ -160,6 +159,7 @@ export class WebSocketRouter {
   readonly #consoleServer = new WebSocketServer({ noServer: true, maxPayload: maxConsoleMessageBytes });
   readonly #accessGuard: AccessGuard;
   readonly #feedHub: FeedHub;
+  #lastWarningMs = -Infinity;
 
   constructor(context: AdminContext, accessGuard: AccessGuard) {
     this.#feedHub = new FeedHub(context, accessGuard);
@@ -180,9 +180,14 @@ export class WebSocketRouter {
       error = "",
       isDenied,
     } = await this.#accessGuard.certificateAuthenticator.authenticate(certificates, caller.clientAddress);
-    const { config } = this.#context;
-    if (identities.length === 0 && isCertificateRequired(config) && config.admin?.openToAnyone !== true)
+    if (isCertificateMissing(this.#context, identities)) {
+      const { clock, log } = this.#context;
+      if (clock.monotonicMs - this.#lastWarningMs >= warningIntervalMs) {
+        this.#lastWarningMs = clock.monotonicMs;
+        log.warn(`rejected a WebSocket from ${caller.name}: ${missingCertificateMessage}`);
+      }
       return rejectWebSocket(socket, 403, missingCertificateMessage);
+    }
     const peer = { caller, certificates, certificateIds: identities };
     if (request.url?.startsWith("/console/") === true)
       return this.#consoleServer.handleUpgrade(request, socket, head, (webSocket) =>

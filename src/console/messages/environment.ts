@@ -2,6 +2,8 @@
 export interface ConsoleEnvironment {
   /** Whether all changes to znodes are rejected. */
   readonly isReadOnly: boolean;
+  /** Present if the server would reject a session that this browser opens without a login. */
+  readonly rejection?: SessionRejection;
   /** Present if the console is served by `zabra console`, which provides no event feed. */
   readonly gateway?: GatewayInfo;
   /**
@@ -9,6 +11,14 @@ export interface ConsoleEnvironment {
    * `zabra dev`.
    */
   readonly breaking?: string;
+}
+
+/** Why the server rejects a session. A page cannot read the response to a failed WebSocket upgrade. */
+export interface SessionRejection {
+  /** The cause and the fix, in full sentences. */
+  readonly reason: string;
+  /** Whether a `digest` login satisfies the server. */
+  readonly acceptsPassword: boolean;
 }
 
 /** Describes the ensemble that `zabra console` serves at this URL. */

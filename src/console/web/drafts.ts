@@ -1,6 +1,7 @@
-import { signal } from "@preact/signals";
+import { effect, signal } from "@preact/signals";
 import { environment } from "./environment.ts";
-import { currentCredentials, onLogout } from "./session.ts";
+import { adminName } from "./feedClient.ts";
+import { identityNames, onLogout } from "./session.ts";
 
 interface DraftStoreOptions<Draft, Stored> {
   /** Identifies the drafts in the tab's session storage. */
@@ -23,9 +24,16 @@ addEventListener("beforeunload", (event) => {
   if (listUnsavedPaths().length > 0) event.preventDefault();
 });
 
+/** Whether the page has had an identity since the last logout, which may have revealed a draft. */
+let hasHadIdentity = false;
+effect(() => {
+  if (identityNames.value.length > 0 || adminName.value !== null) hasHadIdentity = true;
+});
+onLogout(() => (hasHadIdentity = false));
+
 /**
  * Unsaved input by znode path. Drafts survive navigation, and are discarded on logout. They survive a reload
- * only if no login can have revealed their content, because a reload ends the login.
+ * only if the page was anonymous, because the next page in this tab may have fewer permissions.
  */
 export class DraftStore<Draft, Stored = Draft> {
   readonly #drafts = signal<ReadonlyMap<string, Draft>>(new Map());
@@ -39,9 +47,8 @@ export class DraftStore<Draft, Stored = Draft> {
     this.#restore();
     stores.push(this);
     onLogout(() => (this.#drafts.value = new Map()));
-    addEventListener("pagehide", () => this.#persist());
-    // A page that returns from the back/forward cache still has its drafts.
-    addEventListener("pageshow", () => sessionStorage.removeItem(this.#storageKey));
+    // A page that returns from the back/forward cache reloads, and must not overwrite a later page's drafts.
+    addEventListener("pagehide", () => this.#persist(), { once: true });
   }
 
   get modifiedPaths(): string[] {
@@ -67,7 +74,7 @@ export class DraftStore<Draft, Stored = Draft> {
 
   #persist(): void {
     // `zabra console` may read with credentials from its command line.
-    if (currentCredentials.peek() !== null || environment.peek().gateway !== undefined) return;
+    if (hasHadIdentity || environment.peek().gateway !== undefined) return;
     const entries = this.#listModified().map(([path, draft]) => [path, this.#options.serialize(draft)]);
     try {
       if (entries.length > 0) sessionStorage.setItem(this.#storageKey, JSON.stringify(entries));

@@ -15,6 +15,13 @@ export async function loadEnvironment(): Promise<void> {
   }
 }
 
+/** Loads `place.json` again, because the server may have restarted with different settings. */
+export async function refreshEnvironment(): Promise<void> {
+  const result = await fetchJson<ConsoleEnvironment>("place.json").catch(() => null);
+  if (result !== null && JSON.stringify(result) !== JSON.stringify(environment.peek()))
+    environment.value = result;
+}
+
 /**
  * Fetches JSON from a URL relative to the console. Rejects with the server's error message if the request
  * fails.

@@ -1,4 +1,4 @@
-import { signal } from "@preact/signals";
+import { signal, useSignal } from "@preact/signals";
 import type { ComponentChildren, JSX, TargetedSubmitEvent } from "preact";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import type { ZooKeeper } from "../../client/browser/browserClient.ts";
@@ -87,6 +87,9 @@ export function SubmissionStatus({ submission }: { submission: Submission }): JS
   );
 }
 
+/** What a dialog with unsaved text displays instead of closing on Escape. */
+export const discardPrompt = "Discard your text? Select “Discard”, or keep editing.";
+
 interface DialogProps {
   readonly title: string;
   /** The label of the submit button. */
@@ -97,20 +100,24 @@ interface DialogProps {
   readonly onClose: () => void;
   /** Called after a successful submit, once focus has been restored. */
   readonly onDone?: () => void;
+  /** Whether closing the dialog discards text that the user typed. */
+  readonly hasUnsavedText?: boolean;
   readonly children?: ComponentChildren;
 }
 
-/** A form in a modal dialog. Escape cancels the dialog, unless the dialog reports an unknown outcome. */
+/** A form in a modal dialog. Escape cancels the dialog, unless it has unsaved text or an unknown outcome. */
 export function Dialog({
   title,
   submitLabel,
   onSubmit,
   onClose,
   onDone,
+  hasUnsavedText = false,
   children,
 }: DialogProps): JSX.Element {
   const dialogRef = useRef<HTMLDialogElement>(null);
   const submission = useSubmission();
+  const isAskingToDiscard = useSignal(false);
   // Closing restores focus at once, but the browser fires `close` later. `onClose` cannot wait for the event,
   // because the user may have pressed the button that opens the dialog again by then.
   const close = (dialog = dialogRef.current): void => {
@@ -124,6 +131,7 @@ export function Dialog({
   }, []);
   const handleSubmit = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
+    isAskingToDiscard.value = false;
     void submission.run(async () => {
       await onSubmit(new FormData(event.currentTarget), submission);
       if (dialogRef.current !== null) close();
@@ -136,22 +144,29 @@ export function Dialog({
   };
   const handleEscape = (event: Event): void => {
     event.preventDefault();
-    if (submission.warning.value === "") handleCancel();
+    if (submission.warning.value !== "") return;
+    if (hasUnsavedText) isAskingToDiscard.value = submission.cancel();
+    else handleCancel();
   };
   // Browsers always close a dialog on a second Escape. An unmounted dialog's event must not close a new one.
   const handleClose = (): void => {
-    if (submission.hasUnknownOutcome) dialogRef.current?.showModal();
+    if (submission.hasUnknownOutcome || hasUnsavedText) dialogRef.current?.showModal();
     else if (dialogRef.current !== null) onClose();
   };
   return (
     <dialog class="dialog" ref={dialogRef} aria-label={title} onCancel={handleEscape} onClose={handleClose}>
-      <form onSubmit={handleSubmit}>
+      <form onSubmit={handleSubmit} onInput={() => (isAskingToDiscard.value = false)}>
         <h2>{title}</h2>
         {children}
         <SubmissionStatus submission={submission} />
+        {isAskingToDiscard.value && (
+          <p role="alert" class="note warning">
+            {discardPrompt}
+          </p>
+        )}
         <div class="dialog-buttons">
           <button type="button" onClick={handleCancel}>
-            Cancel
+            {isAskingToDiscard.value ? "Discard" : "Cancel"}
           </button>
           <button type="submit" class="primary" aria-disabled={submission.isBusy.value}>
             {submitLabel}

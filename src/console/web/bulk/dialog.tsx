@@ -1,4 +1,5 @@
 import { render, type ComponentChildren, type JSX } from "preact";
+import { discardPrompt } from "../forms.tsx";
 import { focusCurrentRow } from "../router.ts";
 import { formatMaxBufferHint, isOutcomeUnknown } from "../writeErrors.ts";
 import { formatFailure, type ReportLine } from "./report.ts";
@@ -44,6 +45,8 @@ interface DialogState {
   readonly hasSucceeded?: boolean;
   /** True if the report lists a write without a response. Only the Close button dismisses such a report. */
   readonly hasUnknownOutcome?: boolean;
+  /** True if the user pressed Escape with unsaved text. */
+  readonly isAskingToDiscard?: boolean;
 }
 
 const refreshLabel = "Refresh preview";
@@ -110,7 +113,7 @@ export function openOperationDialog(operation: BulkOperation): void {
     );
   const dismiss = (): void => {
     if (task !== null) return task.stop();
-    state = {};
+    [state, hasTypedText] = [{}, false];
     dialog.close();
   };
   // Editing the input invalidates the plan.
@@ -134,14 +137,15 @@ export function openOperationDialog(operation: BulkOperation): void {
     clearInterval(progressTimer);
     [task, state] = [null, nextState ?? {}];
     if (nextState !== null) return renderDialog();
-    dialog.close();
+    dismiss();
     focusCurrentRow();
   };
   let hasTypedText = false;
   // A search changes nothing, so its text needs no protection.
+  const hasUnsavedText = (): boolean =>
+    hasTypedText && operation.results === undefined && state.hasSucceeded !== true;
   const handleUnload = (event: Event): void => {
-    if (hasTypedText && operation.results === undefined && state.hasSucceeded !== true)
-      event.preventDefault();
+    if (hasUnsavedText()) event.preventDefault();
   };
   dialog.addEventListener("input", (event) => (hasTypedText ||= event instanceof InputEvent));
   addEventListener("beforeunload", handleUnload);
@@ -151,11 +155,14 @@ export function openOperationDialog(operation: BulkOperation): void {
     // A file input fires this event too, when its picker is dismissed.
     if (event.target !== dialog) return;
     event.preventDefault();
-    if (state.hasUnknownOutcome !== true) dismiss();
+    if (state.hasUnknownOutcome === true) return;
+    if (task !== null || !hasUnsavedText()) return dismiss();
+    state = { ...state, isAskingToDiscard: true };
+    renderDialog();
   });
   dialog.addEventListener("close", () => {
     // Browsers always close a dialog on a second Escape, so reopen it if it must stay open.
-    if (task !== null || state.hasUnknownOutcome === true) return dialog.showModal();
+    if (task !== null || state.hasUnknownOutcome === true || hasUnsavedText()) return dialog.showModal();
     removeEventListener("beforeunload", handleUnload);
     render(null, dialog);
     dialog.remove();
@@ -175,7 +182,7 @@ interface OperationFormProps extends Record<"submit" | "reset" | "dismiss", () =
 
 function OperationForm({ operation, state, task, submit, reset, dismiss }: OperationFormProps): JSX.Element {
   const { title, fields, results, previewLabel = refreshLabel, isDestructive } = operation;
-  const { lines = [], plan, actionLabel = previewLabel, isFinished, hasSucceeded } = state;
+  const { lines = [], plan, actionLabel = previewLabel, isFinished, hasSucceeded, isAskingToDiscard } = state;
   return (
     <form
       onInput={reset}
@@ -211,9 +218,14 @@ function OperationForm({ operation, state, task, submit, reset, dismiss }: Opera
         ))}
       </div>
       {results}
+      {isAskingToDiscard && (
+        <p role="alert" class="note warning">
+          {discardPrompt}
+        </p>
+      )}
       <div class="dialog-buttons">
         <button type="button" class={hasSucceeded ? "primary" : ""} onClick={dismiss}>
-          {task !== null ? "Stop" : isFinished ? "Close" : "Cancel"}
+          {task !== null ? "Stop" : isAskingToDiscard ? "Discard" : isFinished ? "Close" : "Cancel"}
         </button>
         <button
           type="submit"

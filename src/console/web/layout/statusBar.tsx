@@ -45,6 +45,11 @@ function getCurrentStatus(): StatusBarContent {
   }
   const status = localReport === null ? null : describeServer(localReport);
   if (status !== null && (status.tone === "bad" || localReport?.search !== undefined)) return status;
+  if (sessionStatus.state === "rejected") {
+    const issues = localReport === null ? [] : listHealthIssues(localReport);
+    const issueText = issues.length === 0 ? "" : ` Also: ${issues.join("; ")}.`;
+    return { tone: "warning", title: "No session.", text: `${sessionStatus.reason}${issueText}` };
+  }
   if (sessionStatus.state === "read-only")
     return {
       tone: "warning",

@@ -6,7 +6,7 @@ import { DraftStore } from "../drafts.ts";
 import { formatPath } from "../format.ts";
 import { Dialog, type Submission } from "../forms.tsx";
 import { currentPath, focusCurrentRow, navigateToZnode, route } from "../router.ts";
-import { currentCredentials } from "../session.ts";
+import { identityNames } from "../session.ts";
 import { checkPathCharacters } from "../writeErrors.ts";
 
 /** The fields of the dialog. */
@@ -60,6 +60,7 @@ export function CreateZnodeDialog({ parent }: { parent: string }): JSX.Element |
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
       drafts.set(parent, { ...draft, [name]: currentTarget.value }),
   });
+  const creator = [...new Set(identityNames.value)].map(formatPath).join(", ");
   // Navigation also closes the dialog, which then opens again when the user returns.
   const handleClose = (): void => {
     const hasNavigated = currentPath.peek() !== parent || !["tree", ""].includes(route.peek().view);
@@ -72,6 +73,7 @@ export function CreateZnodeDialog({ parent }: { parent: string }): JSX.Element |
       onSubmit={(_, submission) => createZnode(parent, draft, submission)}
       onClose={handleClose}
       onDone={focusCurrentRow}
+      hasUnsavedText={hasText(draft)}
     >
       <label>
         Name
@@ -95,9 +97,8 @@ export function CreateZnodeDialog({ parent }: { parent: string }): JSX.Element |
         ACL
         <select {...bindField("access")}>
           <option value="open">Open (world:anyone:cdrwa)</option>
-          <option value="creator" disabled={currentCredentials.value === null}>
-            Creator only (
-            {currentCredentials.value === null ? "log in first" : formatPath(currentCredentials.value.name)})
+          <option value="creator" disabled={creator === ""}>
+            Creator only ({creator || "log in first"})
           </option>
         </select>
       </label>
