@@ -16,7 +16,7 @@ import { fail, printTotals, recordResult, totals } from "../../../test/harness/r
 import { Ensemble, type Member } from "../../harness/ensemble.ts";
 import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
 import { reconfigureWithRetry as changeConfig, waitForSameConfig } from "../../harness/reconfig.ts";
-import { allocatePort } from "../../harness/server.ts";
+import { migrationSettings, allocatePort } from "../../harness/server.ts";
 
 const { values } = parseArgs({
   options: {
@@ -40,7 +40,13 @@ function log(message: string): void {
   if (values.verbose) process.stdout.write(`${message}\n`);
 }
 
-const ensemble = new Ensemble({ settings: { reconfigEnabled: true, standaloneEnabled: false } });
+const ensemble = new Ensemble({
+  settings: {
+    reconfigEnabled: true,
+    standaloneEnabled: false,
+    ...(kinds.includes("apache") && migrationSettings),
+  },
+});
 const { dir, members } = ensemble;
 const load = new VerifiedLoad(members, random, log);
 let lastSid = 0;
