@@ -1,7 +1,7 @@
 // DIFFERS: ZooKeeper's scripts continue after an options file that is unreadable or fails, so the server
 // starts without the file's security options.
 import { existsSync, lstatSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve, sep } from "node:path";
 import { splitShellArgs } from "../../node/shellQuote.ts";
 import { isPresent, readTextFile } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
@@ -43,6 +43,8 @@ interface OptionsFile extends ShellFile {
 interface FileResult extends ShellResult {
   /** Describes the user who ran the file, for messages. */
   readonly userName: string;
+  /** The environment in which the file ran. */
+  readonly env: Environment;
 }
 
 interface RunOptions {
@@ -92,14 +94,14 @@ export function readOptionsFiles(
         results.push(...directoryRun.results);
         if (directoryRun.isApplied) appliedResults.push(...directoryRun.results);
       }
-      checkCommands(results, optionVariables, shellEnv, notices);
+      checkCommands(results, optionVariables, notices);
       // The files must secure the server with either start command of zkServer.sh.
       if (
         !isMonitoring &&
         results.some(({ commands }) => commands.some(({ text }) => /\$\{?[1@*]/.test(text)))
       ) {
         foregroundResults.push(...run("start-foreground").flatMap((directoryRun) => directoryRun.results));
-        checkCommands(foregroundResults, optionVariables, shellEnv, new ConfigNotices());
+        checkCommands(foregroundResults, optionVariables, new ConfigNotices());
       }
     } catch (error) {
       report(error);
@@ -135,11 +137,14 @@ function omitOverwrittenOptions(
 }
 
 function resolveDirectory(directory: string, index: number, all: readonly string[]): string {
-  const toRealPath = (path: string): string => (existsSync(path) ? realpathSync(path) : path);
   // Use the first spelling of each directory, which is the one that the operator knows.
   return resolve(
     all.slice(0, index).find((other) => toRealPath(other) === toRealPath(directory)) ?? directory,
   );
+}
+
+function toRealPath(path: string): string {
+  return existsSync(path) ? realpathSync(path) : resolve(path);
 }
 
 function getVariables({ variables }: ShellResult): ReadonlyMap<string, string> {
@@ -192,10 +197,15 @@ function runDirectory(
     ZOOKEEPER_PREFIX: callerDirectory === undefined ? prefix : `${callerDirectory}/..`,
   };
   const args = [join(scriptDirectory, "zkServer.sh"), subcommand] as const;
+  // zkEnv.sh defines this variable between the two files.
+  const defaults = {
+    ZOO_LOG_DIR: join(callerDirectory === undefined ? prefix : dirname(callerDirectory), "logs"),
+  };
+  files = files.map((file) => (basename(file.path) === "java.env" ? { ...file, defaults } : file));
   const results = runShellFiles(files, { env: shellEnv, args, user });
   const userName =
     user === undefined ? "the server's user" : `the owner (uid ${user.uid}), as whom the file runs,`;
-  return { results: results.map((result) => ({ ...result, userName })), isApplied };
+  return { results: results.map((result) => ({ ...result, userName, env: shellEnv })), isApplied };
 }
 
 /** Returns the users, except root and the current user, who control what the files run. */
@@ -266,99 +276,176 @@ const SYNTAX_ERROR = /^(.*?): (?:[\w ]+: )?line (\d+): (?:syntax error|unexpecte
 /** Matches the error messages that can be displayed. The rest of the output may contain a password. */
 const SAFE_MESSAGE =
   /no such file(?: or directory)?|permission denied|is a directory|(?:command )?not found|not a valid identifier|unbound variable|bad substitution|syntax error/i;
-const SOURCE_COMMAND = /^(?:\w+=\S* )*(?:\.|source|eval) /;
+/** Matches a command that sources a file or evaluates text, and captures its argument. */
+const SOURCE_COMMAND =
+  /(?:^|[;&|{)]|\b(?:then|else|do) )[ \t]*(?:\w+=\S* )*(?:\.|source|eval) +([^\s;&|]+)/gm;
 const ASSIGNMENT = /^(?:(?:export|local|readonly|declare)(?: -\w+)* )?(\w+)\+?=/;
 const SERVER_OPTION = /(?<![\w-])-D(?:zookeeper\.(?!log\.|root\.logger)|java\.security\.(?!egd)|jute\.)/;
 
-/** Throws if a file did not finish or a command that sets options failed. Warns about other failures. */
+/** What the options files did, for deciding whether a failure has lost an option. */
+interface Outcome {
+  readonly commands: readonly ShellCommand[];
+  readonly optionVariables: readonly string[];
+  readonly values: Environment;
+  /** The options that reached a variable that the server reads. */
+  readonly appliedOptions: readonly string[];
+}
+
+/**
+ * Throws if a failure affects code that has a ZooKeeper option that was not applied, or that takes options
+ * from an unreadable file. Warns about every other failure.
+ */
 function checkCommands(
   results: readonly FileResult[],
   optionVariables: readonly string[],
-  env: Environment,
   notices: ConfigNotices,
 ): void {
-  const allCommands = results.flatMap(({ commands }) => commands);
-  const values = { ...env, ...Object.fromEntries(results.flatMap((result) => [...getVariables(result)])) };
-  for (const { path, commands, variables, userName } of results) {
+  const variables = results.flatMap((result) => [...getVariables(result)]);
+  const outcome: Outcome = {
+    commands: results.flatMap(({ commands }) => commands),
+    optionVariables,
+    values: { ...results.at(0)?.env, ...Object.fromEntries(variables) },
+    appliedOptions: variables.flatMap(([name, value]) =>
+      optionVariables.includes(name) ? splitShellArgs(value) : [],
+    ),
+  };
+  const report = (reason: string, loss: string | undefined, advice: string): void => {
+    if (loss !== undefined) throw new ZabraError(`${reason}, so ${loss} would be lost`, advice);
+    notices.warn(reason, advice);
+  };
+  for (const result of results) {
+    const { path, commands, userName } = result;
+    const ownFiles = optionsFileNames.map((name) => join(dirname(path), name));
+    // A failure that ends a file, or whose command is unknown, can affect all of the code.
+    const findAnyLoss = (file = path): string | undefined =>
+      findUnappliedOption([...new Set([file, ...commands.map(getFile)])].map(readCode).join("\n"), outcome) ??
+      findSkippedOption(ownFiles.map(readCode).join("\n"), outcome);
     for (const command of commands) {
-      const { origin, text, stderr, hasUnreadableFile } = command;
+      const { origin, text, stderr, unreadableFile } = command;
       const [, file, line] = SYNTAX_ERROR.exec(stderr) ?? [];
-      if (file !== undefined && isPresent(file))
-        throw new ZabraError(
-          `${file} line ${line}: syntax error, so the options from here on would be lost`,
-          `correct the line; for details, run: bash -n ${file}`,
-        );
+      if (file !== undefined && isPresent(file)) {
+        const advice = `correct the line; for details, run: bash -n ${file}`;
+        report(`${file} line ${line}: syntax error`, findAnyLoss(file), advice);
+        continue;
+      }
+      if ((stderr.trim() === "" && unreadableFile === undefined) || /^(echo|printf) [^`(]*$/.test(text))
+        continue;
       const message = SAFE_MESSAGE.exec(stderr)?.[0].toLowerCase();
-      if ((stderr.trim() === "" && !hasUnreadableFile) || /^(echo|printf) [^`(]*$/.test(text)) continue;
+      const hasFailed = message !== undefined || unreadableFile !== undefined;
+      const dependents = findDependentCommands(command, outcome);
+      const code = dependents.map((dependent) => dependent.text).join("\n");
+      const blocks = hasFailed ? dependents.map(readConditionalBlock).join("\n") : "";
+      const isOptional = isOptionalFile(command, ownFiles);
+      const readsOptions =
+        (unreadableFile !== undefined || message === "permission denied" || message === "is a directory") &&
+        !isOptional &&
+        (`${code}\n${blocks}`.search(SOURCE_COMMAND) !== -1 ||
+          (text === "" && stderr.includes(" .: ")) ||
+          hasComputedOptions(code, /[$`]/, outcome));
+      const loss = readsOptions
+        ? "the options in that file"
+        : text === "" && hasFailed
+          ? findAnyLoss()
+          : (findUnappliedOption(code, outcome) ??
+            (isOptional ? findUnappliedOption : findSkippedOption)(blocks, outcome));
+      if (loss === undefined && message === undefined && !isOptional) continue;
       // sh does not report commands, so its messages provide the line.
       const shLine = text === "" ? /: (?:line )?(\d+): /.exec(stderr)?.[1] : undefined;
       const location = shLine === undefined ? origin : `${origin} line ${shLine}`;
-      const otherFailure = hasUnreadableFile ? "names a file that cannot be read" : "printed an error";
-      const reason = `${location}: this command ${message === undefined ? otherFailure : `failed (${message})`}`;
-      const accessHint = `correct the line, and let ${userName} read the files that it names`;
-      const setsOptions =
-        text === ""
-          ? message !== undefined && /-D|JVMFLAGS|cat: /.test(stderr)
-          : canSetOptions(text, allCommands, optionVariables);
-      if (setsOptions || (text === "" && variables === null))
-        throw new ZabraError(
-          `${reason}, so the options that it sets would be lost`,
-          SOURCE_COMMAND.test(text) || /[$]\(|`/.test(text)
-            ? accessHint
-            : 'correct the line; an assignment has the form SERVER_JVMFLAGS="-Da=1 -Db=2"',
-        );
-      if (message !== undefined || hasUnreadableFile) {
-        const condition = findDependentCommands(command, allCommands).find((dependent) =>
-          canSkipOptions(dependent, optionVariables, values),
-        );
-        if (condition !== undefined)
-          throw new ZabraError(
-            `${reason}, so the options that depend on ${condition === command ? "it" : condition.origin} may be lost`,
-            accessHint,
-          );
-      }
-      if (message !== undefined) notices.warn(reason, "correct the line, or take it out of the file");
+      const otherFailure = hasFailed ? "names a file that cannot be read" : "printed an error";
+      report(
+        `${location}: this command ${message === undefined ? otherFailure : `failed (${message})`}`,
+        loss,
+        /^(export )?\w*JVMFLAGS\b[^`(]*$/.test(text)
+          ? 'correct the line; an assignment has the form SERVER_JVMFLAGS="-Da=1 -Db=2"'
+          : `correct or remove the line, and let ${userName} read the files that it names`,
+      );
     }
-    if (variables === null)
-      throw new ZabraError(
-        `${commands.findLast(({ text }) => text !== "")?.origin ?? path}: the shell exited or timed out here, so the file's options would be lost`,
+    if (!result.isFinished)
+      report(
+        `${commands.findLast(({ text }) => text !== "")?.origin ?? path}: the shell exited or timed out here`,
+        result.variables === null ? "the file's options" : findAnyLoss(),
         "correct the line, so that the shell reaches the end of the file",
       );
   }
 }
 
-/** Returns true if the failure of a command can lose options, directly or through the variable it assigns. */
-function canSetOptions(
-  text: string,
-  allCommands: readonly ShellCommand[],
-  optionVariables: readonly string[],
-  visited = new Set<string>(),
-): boolean {
-  if (SOURCE_COMMAND.test(text)) return true;
-  const isOptionCommand = (command: string): boolean =>
-    optionVariables.some((name) => new RegExp(`(?<![\\w$\\{])${name}\\b`).test(command));
-  // Without a substitution, the command itself is malformed, as in `JVMFLAGS = "..."`.
-  if (!/[$]\(|`/.test(text) && visited.size === 0) return isOptionCommand(text) || SERVER_OPTION.test(text);
-  const relevantText = omitJvmOptions(text);
-  if (visited.size === 0 && !/[$]\(|`/.test(relevantText)) return false;
-  if (isOptionCommand(text)) return true;
-  const name = ASSIGNMENT.exec(text)?.[1];
-  if (name === undefined || visited.has(name)) return false;
-  visited.add(name);
-  return allCommands.some(
-    (command) =>
-      hasReference(omitJvmOptions(command.text), name) &&
-      !SOURCE_COMMAND.test(command.text) &&
-      canSetOptions(command.text, allCommands, optionVariables, visited),
+function getFile({ origin }: ShellCommand): string {
+  return origin.replace(/ line \d+$/, "");
+}
+
+/**
+ * Returns true if a command tests with `-r` for an unreadable file that is not part of the server's
+ * configuration, as /etc/profile does for each of its scripts.
+ */
+function isOptionalFile(command: ShellCommand, ownFiles: readonly string[]): boolean {
+  if (command.unreadableFile === undefined || !/^(\[+|test) .*-r /.test(command.text)) return false;
+  const directory = toRealPath(dirname(command.unreadableFile));
+  const configDirectory = toRealPath(dirname(ownFiles[0]));
+  const isOwnSubdirectory =
+    ownFiles.includes(getFile(command)) && directory.startsWith(configDirectory + sep);
+  return directory !== configDirectory && !isOwnSubdirectory;
+}
+
+/** Returns the name of a ZooKeeper option in the code that was not applied or has no value. */
+function findUnappliedOption(
+  code: string,
+  { optionVariables, values, appliedOptions }: Outcome,
+): string | undefined {
+  const expandedCode = omitClientOptions(code).replace(/\$\{?(\w+)/g, (_, name: string) =>
+    optionVariables.includes(name) ? " " : ` ${values[name] ?? ""} `,
+  );
+  // Only the part of an option before the first quote or substitution is known.
+  return expandedCode
+    .match(new RegExp(`${SERVER_OPTION.source}[\\w.=/:,@*+-]*`, "g"))
+    ?.find(
+      (prefix) => !appliedOptions.some((option) => option.startsWith(prefix) && !/^[^=]*=$/.test(option)),
+    )
+    ?.split("=")[0];
+}
+
+/** Like {@link findUnappliedOption}, but includes the options that commands that did not run would load. */
+function findSkippedOption(code: string, outcome: Outcome): string | undefined {
+  const skippedCode = outcome.commands.reduce((rest, { text }) => rest.replace(text, ""), code);
+  const paths = [...skippedCode.matchAll(SOURCE_COMMAND)].map(([, arg]) =>
+    arg.replace(/\$\{?(\w+)\}?|["']/g, (match, name?: string) =>
+      name === undefined ? "" : (outcome.values[name] ?? match),
+    ),
+  );
+  const isUnknown = (path: string): boolean =>
+    /[$`]/.test(path) || (isPresent(path) && readCode(path) === "");
+  return (
+    findUnappliedOption([code, ...paths.map(readCode)].join("\n"), outcome) ??
+    (paths.some(isUnknown) || hasComputedOptions(skippedCode, /\$\(|`/, outcome)
+      ? "the options that a skipped command loads"
+      : undefined)
+  );
+}
+
+/** Returns true if the code assigns server options that come from an expansion of the given kind. */
+function hasComputedOptions(code: string, expansion: RegExp, { optionVariables }: Outcome): boolean {
+  const names = `(?:${optionVariables.join("|")})`;
+  const relevantCode = omitJvmOptions(code).replace(new RegExp(`\\$\\{?${names}\\b`, "g"), "");
+  return new RegExp(`\\b${names}\\+?=.*(?:${expansion.source})`).test(relevantCode);
+}
+
+function omitClientOptions(code: string): string {
+  return code.replace(/\b\w+\+?=(?:"[^"]*"|'[^']*'|[^\s;"'])*/g, (assignment) =>
+    isClientVariable(assignment) ? "" : assignment,
   );
 }
 
 /** Returns a command and the later commands that use its result through variables or `$?`. */
-function findDependentCommands(command: ShellCommand, allCommands: readonly ShellCommand[]): ShellCommand[] {
+function findDependentCommands(
+  command: ShellCommand,
+  { commands: allCommands, optionVariables }: Outcome,
+): ShellCommand[] {
   const dependents = [command];
   for (let index = allCommands.indexOf(command) + 1; index < allCommands.length; index++) {
     const { text } = allCommands[index];
-    const names = dependents.flatMap((dependent) => ASSIGNMENT.exec(dependent.text)?.[1] ?? []);
+    const names = dependents
+      .flatMap((dependent) => ASSIGNMENT.exec(dependent.text)?.[1] ?? [])
+      .filter((name) => !optionVariables.includes(name));
     const usesStatus = text.includes("$?") && dependents.at(-1) === allCommands[index - 1];
     if (usesStatus || names.some((name) => hasReference(omitJvmOptions(text), name)))
       dependents.push(allCommands[index]);
@@ -366,14 +453,10 @@ function findDependentCommands(command: ShellCommand, allCommands: readonly Shel
   return dependents;
 }
 
-/** Returns true if a command is the condition of a block that sets server options or sources a file. */
-function canSkipOptions(
-  { origin }: ShellCommand,
-  optionVariables: readonly string[],
-  values: Environment,
-): boolean {
+/** Returns the code that runs depending on a command's status, or "" if the command is not a condition. */
+function readConditionalBlock({ origin }: ShellCommand): string {
   const [, path, line] = /^(.*) line (\d+)$/s.exec(origin) ?? [];
-  if (path === undefined) return false;
+  if (path === undefined) return "";
   const lines = readCode(path)
     .split("\n")
     .slice(Number(line) - 1);
@@ -387,15 +470,8 @@ function canSkipOptions(
     return depth <= 0 && !/(\\|&&|\|)\s*$/.test(text) && count(lines[index + 1] ?? "", "then") === 0;
   });
   const block = lines.slice(0, end === -1 ? undefined : end + 1).join("\n");
-  if (!/&&|\|\||\b(then|case|do)\b/.test(block)) return false;
-  const code = omitJvmOptions(/\breturn\b/.test(block) ? lines.join("\n") : block);
-  const expandedCode = code.replace(/\$\{?(\w+)/g, (_, name: string) =>
-    optionVariables.includes(name) ? "" : ` ${values[name] ?? ""}`,
-  );
-  return (
-    SERVER_OPTION.test(expandedCode) ||
-    /(?:^|[;&|{)]|\b(?:then|else|do) )[ \t]*(?:\.|source|eval) |JVMFLAGS\+?=.*(?:\$\(|`)/m.test(code)
-  );
+  if (!/&&|\|\||\b(then|case|do)\b/.test(block)) return "";
+  return /\breturn\b/.test(block) ? lines.join("\n") : block;
 }
 
 /** Removes the options that cannot affect security, such as `-Xloggc:$(hostname).log`, from a command. */
@@ -442,9 +518,7 @@ function findLostOption(
   settings: Settings,
 ): ZabraError | null {
   const variables = results.flatMap((result) => [...getVariables(result)]);
-  const paths = results.flatMap(({ commands }) =>
-    commands.map(({ origin }) => origin.replace(/ line \d+$/, "")),
-  );
+  const paths = results.flatMap(({ commands }) => commands.map(getFile));
   const isReferenced = (name: string): boolean =>
     [...new Set(paths)].some((path) => hasReference(readCode(path), name));
   for (const [name, value] of variables) {

@@ -13,6 +13,8 @@ export interface ShellFile {
   readonly convertedText: string | null;
   /** The text to run if the shell's user owns the file but has no access to its directory. */
   readonly fallbackText?: string;
+  /** Variables to define before the file runs, unless they already have a value. */
+  readonly defaults?: Readonly<Record<string, string>>;
 }
 
 export interface ShellUser {
@@ -36,15 +38,17 @@ export interface ShellCommand {
   readonly text: string;
   /** What the command wrote to standard error. May contain secrets. */
   readonly stderr: string;
-  /** True if an argument is an unreadable file or a dangling link. Requires Bash 4.1 or later. */
-  readonly hasUnreadableFile: boolean;
+  /** An argument that is an unreadable file or a dangling link. Requires Bash 4.1 or later. */
+  readonly unreadableFile: string | undefined;
 }
 
 export interface ShellResult {
   readonly path: string;
   readonly commands: readonly ShellCommand[];
-  /** The variables that the file changed, or null if the shell exited before the end of the file. */
+  /** The variables that the file changed, or null if the shell timed out or did not report them. */
   readonly variables: ReadonlyMap<string, string> | null;
+  /** False if the shell exited before the end of the file. */
+  readonly isFinished: boolean;
 }
 
 const nobodyGid = 65534;
@@ -120,10 +124,10 @@ export function runShellFiles(
 }
 
 /**
- * Returns for each trace whether its commands name an unreadable file. The error output is not enough,
+ * Returns for each trace the unreadable file that its commands name. The error output is not enough,
  * because `2>/dev/null` and `[ -r file ]` hide the error.
  */
-function findUnreadableFiles(traces: readonly string[], user: ShellUser | undefined): boolean[] {
+function findUnreadableFiles(traces: readonly string[], user: ShellUser | undefined): (string | undefined)[] {
   const pathsByTrace = traces.map((trace) =>
     trace
       .split("\n")
@@ -140,7 +144,7 @@ function findUnreadableFiles(traces: readonly string[], user: ShellUser | undefi
     timeout: timeoutMs,
   });
   const unreadablePaths = new Set(String(stdout).split("\n"));
-  return pathsByTrace.map((args) => args.some((arg) => unreadablePaths.has(arg)));
+  return pathsByTrace.map((args) => args.find((arg) => arg !== "" && unreadablePaths.has(arg)));
 }
 
 /**
@@ -158,6 +162,8 @@ function buildScript(files: readonly ShellFile[], marker: string): string {
       : `if [ -r ${quotedPath} ]; then . ${quotedPath}; else ${sourceText(fallbackText)}\nfi`;
   });
   const printVariables = "zabra_variables";
+  const stopTracing = 'set +euv; [ -z "$BASH_VERSION" ] || trap - DEBUG; set +x';
+  const stopJobs = 'trap "" TERM; kill -TERM -$$ 2>/dev/null';
   return [
     "exec 7>&2 6>&1 >/dev/null </dev/null",
     "case $BASH_VERSION in '' | [23].* | 4.0*) ;; *) BASH_XTRACEFD=6 PS4='+ ' ;; esac",
@@ -171,16 +177,21 @@ function buildScript(files: readonly ShellFile[], marker: string): string {
     '    eval "zabra_value=\\$$zabra_name"',
     '    [ -z "$zabra_value" ] || zabra_record variable "$zabra_name" "$zabra_value"',
     "  done",
-    "  zabra_record end",
+    '  zabra_record "$1"',
     ")",
-    `trap 'trap "" TERM; kill -TERM -$$ 2>/dev/null' EXIT`,
-    printVariables,
-    ...sourceCommands.flatMap((command) => [
+    // In the EXIT trap, the DEBUG trap would report the last command again, with a wrong line.
+    `trap '{ ${stopTracing}; } 7>/dev/null 6>/dev/null; ${printVariables} exit; ${stopJobs}' EXIT`,
+    `${printVariables} end`,
+    ...sourceCommands.flatMap((command, index) => [
+      ...Object.entries(files[index].defaults ?? {}).map(
+        ([name, value]) => `[ -n "$${name}" ] || ${name}=${quoteShellArg(value)}`,
+      ),
       `set -a; [ -z "$BASH_VERSION" ] || { set -T; trap '${debugTrap}' DEBUG; }`,
       command,
-      'set +euv; [ -z "$BASH_VERSION" ] || trap - DEBUG; set +x',
-      printVariables,
+      stopTracing,
+      `${printVariables} end`,
     ]),
+    `trap '${stopJobs}' EXIT`,
   ].join("\n");
 }
 
@@ -188,7 +199,7 @@ function parseOutput(
   output: string,
   files: readonly ShellFile[],
   marker: string,
-  hasUnreadableFile: readonly boolean[],
+  unreadableFiles: readonly (string | undefined)[],
 ): ShellResult[] {
   const results: ShellResult[] = [];
   let previous: ReadonlyMap<string, string> | null = null;
@@ -206,18 +217,20 @@ function parseOutput(
         origin,
         text: isOwnCommand ? "" : text,
         stderr: stderr.replaceAll(convertedPath, path),
-        hasUnreadableFile: !isOwnCommand && hasUnreadableFile.at(index) === true,
+        unreadableFile: isOwnCommand ? undefined : unreadableFiles.at(index),
       });
     } else {
       const changed = [...variables].filter(([name, value]) => previous?.get(name) !== value);
-      if (previous !== null) results.push({ path, commands, variables: new Map(changed) });
+      const isFinished = kind === "end";
+      if (previous !== null) results.push({ path, commands, variables: new Map(changed), isFinished });
+      if (!isFinished) return results;
       [previous, variables] = [variables, new Map()];
       const nextPath = files.at(results.length)?.path ?? path;
-      commands = [{ origin: nextPath, text: "", stderr: fields[0] ?? "", hasUnreadableFile: false }];
+      commands = [{ origin: nextPath, text: "", stderr: fields[0] ?? "", unreadableFile: undefined }];
     }
   }
   const unfinishedFile = files.at(results.length);
   return unfinishedFile === undefined
     ? results
-    : [...results, { path: unfinishedFile.path, commands, variables: null }];
+    : [...results, { path: unfinishedFile.path, commands, variables: null, isFinished: false }];
 }

@@ -85,7 +85,10 @@ describe("the security configuration", function () {
     const password = "-Dzookeeper.ssl.keyStore.password=hunter2";
     /** The mistake is on line 2. */
     const rejectedCases: Record<string, string> = {
-      "a missing sourced file": ". /missing",
+      "a failed condition for a sourced file": 'if missing-command; then . "$ZOOCFGDIR/extra"; fi',
+      "a failed condition for another value": `if missing-command; then ${assignment}\nelse JVMFLAGS=-Dzookeeper.audit.enable=false; fi`,
+      "a failed condition for a tuning option":
+        "if missing-command | grep -q a; then\nJVMFLAGS=-Dzookeeper.snapCount=5000\nfi",
       "a failed condition": `if [ "$(missing-command)" = a ]; then\n${assignment}\nfi`,
       "a failed condition with an else": `if ! missing-command\nthen\n:\nelse\n${assignment}\nfi`,
       "a failed condition in a variable": `H=$(missing-command)\ncase $H in\na) ${assignment} ;;\nesac`,
@@ -93,37 +96,97 @@ describe("the security configuration", function () {
       "an option for start-foreground only": `[ "$1" != start-foreground ] || ${assignment}`,
       "a syntax error": `fi ${password}`,
       "an unterminated quote": `JVMFLAGS="${password}`,
-      "an exit": "exit 0",
+      "an exit before an option": `exit 0\n${assignment}`,
+      "an exit before a sourced file": 'exit 0\n. "$ZOOCFGDIR/extra"',
+      "an exit before computed options": 'exit 0\nJVMFLAGS=$(cat "$ZOOCFGDIR/extra")',
+      "an unset variable before an option": `set -u; echo "$UNSET"\n${assignment}`,
+      "a replaced shell": "exec true",
       "options without quotes": `JVMFLAGS=-Xmx1g ${password}`,
       "exported options without quotes": `export JVMFLAGS=-Xmx1g ${password}`,
       "spaces around the equals sign": `JVMFLAGS = "${password}"`,
       "typographic quotes": `JVMFLAGS=“${password}”`,
       "a missing space": `JVMFLAGS="-Xmx1g${password}"`,
       "a missing -D": `JVMFLAGS=${password.slice(2)}`,
-      "options from a missing file": 'export JVMFLAGS="$(cat /missing | tr a b)"',
       "a password from a missing file": 'A=$(cat /missing)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
       "a variable that nothing reads": `JAVA_OPTS=${password}`,
       "an invalid value": 'JVMFLAGS="-Dzookeeper.audit.enable=yes"\nJVMFLAGS="$JVMFLAGS -Xmx1g"',
     };
     for (const [name, text] of Object.entries(rejectedCases))
       it(`prevents startup, but not inspection, after ${name}`, () => {
+        write("extra", assignment);
         const path = write("java.env", `A=1\n${text}`);
         expect(getError()).to.include(`${path} line 2:`).and.not.include("hunter2");
         expect(load({ isReadOnly: true }).warnings.join()).not.to.include("hunter2");
       });
 
+    /** The failure is on line 2. */
+    const warningCases: Record<string, string> = {
+      "a missing sourced file": ". /missing",
+      "options from a missing file": 'export JVMFLAGS="$(cat /missing | tr a b)"',
+      "heap options without quotes": "JVMFLAGS=-Xmx512m -Xms512m",
+      "exported heap options without quotes": "export JVMFLAGS=-Xmx512m -Xms512m",
+      "spaces around a heap option": 'JVMFLAGS = "-Xmx512m"',
+      "an error in an applied option": 'JVMFLAGS="-Dzookeeper.snapCount=$(missing-command; echo 5000)"',
+      "a required JAVA_HOME": ': "${JAVA_HOME:?must be set}"\nJVMFLAGS=-Xmx512m',
+      "an exit without Java": '[ -x /missing/java ] || { echo "no java" >&2; exit 1; }',
+      "a syntax error before a heap option": "fi\nJVMFLAGS=-Xmx512m",
+    };
+    for (const [name, text] of Object.entries(warningCases))
+      it(`is applied with a warning despite ${name}`, () => {
+        const path = write("java.env", `${assignment}\n${text}`);
+        const { config, warnings } = load();
+        expect(config.audit.enabled).to.equal(true);
+        expect(warnings.join()).to.include(`${path} line 2:`).and.not.include(`${path} line 1:`);
+      });
+
+    it("prevents startup if an exit in zookeeper-env.sh skips its options", () => {
+      const path = write("zookeeper-env.sh", "A=1\nexit 1");
+      write("java.env", assignment);
+      expect(getError()).to.include(`${path} line 2: the shell exited`);
+    });
+
+    it("can use ZOO_LOG_DIR with set -u", () => {
+      write("java.env", `set -eu\n: "$ZOO_LOG_DIR"\n${assignment}`);
+      expect(load().config.audit.enabled).to.equal(true);
+    });
+
+    /** Writes a java.env in which `$F` is an unreadable file. */
+    function writeWithUnreadableFile(name: string, text: string): string {
+      const path = write("java.env", `F=$ZOOCFGDIR/${name}\n${text}`);
+      mkdirSync(join(dir, "scripts"));
+      chmodSync(write(name, assignment), 0);
+      chmodSync(dir, 0o755);
+      // Root can read every file, but runs java.env as its owner.
+      if (process.getuid?.() === 0) chownSync(path, 12345, 12345);
+      return path;
+    }
+
+    const loop = 'for i in "$ZOOCFGDIR"/scripts/*; do if [ -r "$i" ]; then . "$i"; fi; done';
     for (const text of [
+      '. "$ZOOCFGDIR/profile"',
+      '[ -r "$F" ] && CLIENT_JVMFLAGS="-Djava.security.auth.login.config=$F"',
+      'CLIENT_JVMFLAGS="-Dzookeeper.ssl.keyStore.password=$(cat "$F")"',
+    ])
+      it(`is applied despite an unreadable file in ${text}`, () => {
+        write("profile", loop);
+        writeWithUnreadableFile("scripts/locked", `${text}\n${assignment}`);
+        expect(load().config.audit.enabled).to.equal(true);
+      });
+
+    it("prevents startup if it skips an unreadable file in a subdirectory", () => {
+      const path = writeWithUnreadableFile("scripts/locked", loop);
+      expect(getError()).to.include(`${path} line 2: this command names a file that cannot be read`);
+    });
+
+    for (const text of [
+      'A=$(cat "$F" 2>/dev/null); JVMFLAGS="$JVMFLAGS $A"',
       '. "$F" 2>/dev/null',
       '[ -r "$F" ] && . "$F"',
       'JVMFLAGS=$(cat "$F" 2>/dev/null)',
       `if grep -qs a "$F"; then ${assignment}; fi`,
     ])
       it(`prevents startup if an unreadable file is hidden by ${text}`, () => {
-        const path = write("java.env", `F=$ZOOCFGDIR/locked\n${text}`);
-        chmodSync(write("locked", assignment), 0);
-        chmodSync(dir, 0o755);
-        // Root can read every file, but runs java.env as its owner.
-        if (process.getuid?.() === 0) chownSync(path, 12345, 12345);
+        const path = writeWithUnreadableFile("locked", text);
         expect(getError()).to.include(`${path} line 2: this command names a file that cannot be read`);
       });
 
@@ -186,8 +249,9 @@ describe("the security configuration", function () {
         expect(getError(getInput())).to.match(/java\.env cannot be read/);
       });
 
-      it(`prevents startup with ${start} if a sourced file is missing`, () => {
-        write("java.env", ". /missing");
+      it(`prevents startup with ${start} if a sourced file is a dangling link`, () => {
+        symlinkSync("target", join(dir, "extra"));
+        write("java.env", '. "$ZOOCFGDIR/extra"');
         expect(getError(getInput())).to.match(/java\.env line 1: this command failed \(no such file/);
       });
     }
