@@ -263,6 +263,37 @@ export const znodeScenarios: readonly Scenario[] = [
     },
   },
   {
+    title: "does not write if Enter follows the prompt to discard",
+    async run(context) {
+      const { page, zk } = context;
+      await zk.create("/kept");
+      await visit(context, "tree/kept");
+      const dialog = page.getByRole("dialog");
+      const prompt = dialog.getByText("Discard your text?");
+      for (const [name, label, text] of [
+        ["New child", "Name", "child"],
+        ["Access", "Entries", "world:anyone:r"],
+      ]) {
+        await page.getByRole("button", { name }).click();
+        await dialog.getByLabel(label).fill(text);
+        const submitButton = dialog.locator("button[type=submit]");
+        if (name === "Access") {
+          await submitButton.click();
+          await dialog.getByText("only a superuser can undo").waitFor();
+        }
+        await submitButton.focus();
+        await page.keyboard.press("Escape");
+        await prompt.waitFor();
+        await page.keyboard.press("Enter");
+        await prompt.waitFor({ state: "detached" });
+        await dialog.getByRole("button", { name: "Cancel" }).click();
+        await page.locator("dialog").waitFor({ state: "detached" });
+      }
+      equal((await zk.children("/kept")).length, 0);
+      await zk.create("/kept/writable");
+    },
+  },
+  {
     title: "returns to the selected znode from another view",
     async run(context) {
       const { page, zk } = context;

@@ -162,7 +162,7 @@ export class MemberFeed {
     return new Promise((resolve, reject) => {
       const requestId = ++this.#lastRequestId;
       if (this.unresponsiveSince.peek() !== null || !this.send({ ask: requestId, what: kind, ...params }))
-        return reject(new Error("the server is unreachable"));
+        return reject(new Error("the console has no connection to the server"));
       // The cast is safe because the response type always matches the kind of query.
       this.#pendingQueries.set(requestId, (response) =>
         "error" in response ? reject(new Error(response.error)) : resolve(response as ResponseByKind[Kind]),

@@ -131,7 +131,8 @@ export function Dialog({
   }, []);
   const handleSubmit = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
-    isAskingToDiscard.value = false;
+    // Enter may be meant as the answer to the prompt, so it must not write.
+    if (isAskingToDiscard.value) return void (isAskingToDiscard.value = false);
     void submission.run(async () => {
       await onSubmit(new FormData(event.currentTarget), submission);
       if (dialogRef.current !== null) close();

@@ -42,6 +42,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       "A learner reads isPendingVoter only as an alternative to isParticipant.",
   },
   "src/core/zab/peer/lookingState.ts": {
+    "constructor: secretVersion === undefined -> false": "An undefined field is encoded like a missing one.",
     "applyDecision: !this.#deps.role.isActive -> true":
       "Read-only mode is stopped before a role starts, and only an election starts it, so stopping it again does nothing.",
   },

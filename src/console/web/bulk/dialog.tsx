@@ -190,7 +190,9 @@ function OperationForm({ operation, state, task, submit, reset, dismiss }: Opera
       onKeyDown={(event) => event.repeat && event.key === "Enter" && event.preventDefault()}
       onSubmit={(event) => {
         event.preventDefault();
-        submit();
+        // Enter may be meant as the answer to the prompt, so it must not write.
+        if (isAskingToDiscard === true) reset();
+        else submit();
       }}
     >
       <h2>{title}</h2>

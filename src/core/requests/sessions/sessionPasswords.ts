@@ -42,6 +42,11 @@ export class SessionPasswords {
       this.secret = { ...this.secret, version: this.secret.version + 1 };
   }
 
+  /** Catches up with the switches that other members have seen. */
+  advanceTo(version: number): void {
+    if (this.secret !== null && version > this.secret.version) this.secret = { ...this.secret, version };
+  }
+
   /** Creates a key if there is none. Its first marker is one that the open sessions do not have. */
   ensureKey(sessionIds: Iterable<bigint>): void {
     if (this.secret !== null && this.secret.key !== null) return;

@@ -68,10 +68,7 @@ export class PasswordSwitch {
     const hasChanged = this.#update((passwords) => {
       // A previous leader may have switched off without reaching this server.
       const offVersions = versions.map((version) => (version ?? 0) & ~1);
-      passwords.secret &&= {
-        ...passwords.secret,
-        version: Math.max(passwords.secret.version, ...offVersions),
-      };
+      passwords.advanceTo(Math.max(...offVersions));
       if (opposingSids.length > 0) passwords.setEnabled(false);
       else if (!versions.includes(undefined)) passwords.setEnabled(true);
     });
@@ -87,7 +84,7 @@ export class PasswordSwitch {
     this.#update((passwords) => {
       if (secret === null) passwords.setEnabled(false);
       // The key is a view of the packet.
-      else passwords.secret = { ...secret, key: secret.key && Uint8Array.from(secret.key) };
+      else passwords.secret = { ...secret, key: secret.key === null ? null : Uint8Array.from(secret.key) };
     });
   }
 

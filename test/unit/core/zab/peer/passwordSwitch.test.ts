@@ -109,6 +109,12 @@ describe("PasswordSwitch", () => {
     expect(storedVersions).to.deep.equal([[5], [0], [], []]);
   });
 
+  it("does not switch a secret that has no key", () => {
+    const { passwordSwitch } = createMember(null, false);
+    passwordSwitch.adopt({ version: 1, key: null });
+    expect(passwordSwitch.decide(1n)).to.equal(false);
+  });
+
   it("ignores the version of another history", () => {
     const { passwordSwitch } = createMember(1);
     passwordSwitch.onNotification(2n, 8, false);

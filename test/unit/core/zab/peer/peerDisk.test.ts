@@ -11,6 +11,7 @@ async function setUp(
   { tree = {}, corruption = null as object | null, snapshotSizeFactor = 0.5 } = {},
 ) {
   const calls: string[] = [];
+  const warnings: string[] = [];
   const record =
     (name: string) =>
     async (...args: unknown[]) => {
@@ -46,7 +47,7 @@ async function setUp(
   const listener = {
     handleInput: (callback: () => void) => callback(),
     onError: () => calls.push("error"),
-    warn: noop,
+    warn: (message: string) => warnings.push(message),
     yieldToEventLoop: record("yield"),
   };
   const fileSystem = new SimulatedDisk();
@@ -56,6 +57,7 @@ async function setUp(
   return {
     disk: new PeerDisk(options, stub(data), stub(storage), fileSystem, stub(listener)),
     calls,
+    warnings,
     fileSystem,
   };
 }
@@ -153,6 +155,21 @@ describe("PeerDisk", () => {
       const text = Buffer.from(fileSystem.getSyncedFiles("/data").get("committedZxid") ?? []).toString();
       expect(text).to.equal(`0x${zxids.at(-1)?.toString(16)}\n`);
     }
+  });
+
+  it("writes only the latest of the committed zxids that wait, and warns once of failures", async () => {
+    const { disk, fileSystem, warnings } = await setUp();
+    let writeCount = 0;
+    fileSystem.onOperation = ({ name }) => {
+      if (name !== "write") return undefined;
+      writeCount++;
+      throw createDiskError("EIO");
+    };
+    for (const zxids of [[1n, 2n, 3n], [4n]]) {
+      for (const zxid of zxids) disk.writeCommittedZxid(zxid);
+      await disk.drained;
+    }
+    expect([writeCount, warnings.length]).to.deep.equal([2, 1]);
   });
 
   it("keeps the log if a shutdown cancels the leader's snapshot", async () => {

@@ -3,6 +3,7 @@ import { expect } from "chai";
 import { PeerState } from "../../../../../protocol/records/election.ts";
 import { VoteVersion } from "../../../../../protocol/records/extensions.ts";
 import { PacketType } from "../../../../../protocol/records/quorum.ts";
+import { SessionPasswords } from "../../../../../src/core/requests/sessions/sessionPasswords.ts";
 import { CommittedLog } from "../../../../../src/core/storage/committedLog.ts";
 import { PeerData } from "../../../../../src/core/zab/peer/peerData.ts";
 import { QuorumPeer } from "../../../../../src/core/zab/peer/quorumPeer.ts";
@@ -56,6 +57,7 @@ class TestPeer {
         writeHistoryRecord: () => this.stateWrites.push("history"),
         rewriteEpochs: () => this.stateWrites.push("epochs"),
         writeCommittedZxid: noop,
+        writeSessionSecret: noop,
         writeEpoch: (_kind: string, _epoch: number, done: () => void) => defer(done),
         reload: (done: (zxid: bigint) => void) => (this.events.push("reload"), defer(() => done(0n))),
         install: (_: object, done: () => void) => (this.events.push("install"), defer(done)),
@@ -676,6 +678,33 @@ describe("a peer with an identity", () => {
       createMember({}, { historyRecord: { ...historyRecord, ...changes } }),
     );
     expect(members.map(({ peer }) => peer.hasHistoryFile)).to.deep.equal([true, false, true]);
+  });
+
+  function createPasswords(version: number | null): { sessionPasswords: SessionPasswords } {
+    const key = new Uint8Array(32);
+    const secret = version === null ? null : { version, key };
+    return { sessionPasswords: Object.assign(new SessionPasswords(true, stub(), key), { secret }) };
+  }
+
+  it("has a file for a secret", () => {
+    const members = [{}, createPasswords(null), createPasswords(0)].map((state) => createMember({}, state));
+    expect(members.map(({ peer }) => peer.hasSecretFile)).to.deep.equal([false, false, true]);
+  });
+
+  it("takes no version of the secret from another history", () => {
+    const state = createPasswords(0);
+    const member = createMember({}, state).receive(2n, { leader: 1n, history, secretVersion: 0 }).tick(200);
+    member.receive(3n, { ...otherHistory, secretVersion: 8 });
+    expect(state.sessionPasswords.secret?.version).to.equal(1);
+  });
+
+  it("announces a switch of passwords at once, but only as an established leader", () => {
+    const member = createMember({}, createPasswords(0));
+    member.receive(2n, { leader: 1n, history, secretVersion: 0 }).tick(200);
+    override(member.peer.leader, { pingLearners: member.record("ping") });
+    member.receive(3n, { history, secretVersion: 0 }).establishLeader();
+    for (const secretVersion of [0, undefined, undefined]) member.receive(3n, { history, secretVersion });
+    expect(member.events.filter((event) => event === "ping")).to.have.length(1);
   });
 
   it("writes its deleted state files again only while it serves", () => {
