@@ -25,7 +25,7 @@ replay() {
   cp -r test/golden/wire "$expected" &&
     sed 's/"the old connection of that session", "eof"/"still open", "silence"/' \
       test/golden/wire/connect_refused_sessions.jsonl >"$expected/connect_refused_sessions.jsonl" &&
-    APACHE_PROPS=-Dzookeeper.zabra.secretSessionPasswords=false \
+    APACHE_PROPS=-Dzookeeper.zabra.protectSessions=false \
       python3 test/golden/make_wire.py --launch --profile "$1" --check "$expected" 2>&1 | tee "$output" &&
     awk '/^[0-9]+ scenarios, [0-9]+ differ$/ { print $1 - $3 " passed, " $3 " failed" }' "$output"
 }

@@ -17,7 +17,7 @@ const superDigest = `super:${createHash("sha1").update(superUser).digest("base64
 export const superUserSettings = { "DigestAuthenticationProvider.superDigest": superDigest };
 
 /** Lets sessions move from Zabra to ZooKeeper, as the migration guide advises. ZooKeeper ignores it. */
-export const migrationSettings = { "zabra.secretSessionPasswords": false };
+export const migrationSettings = { "zabra.protectSessions": false };
 
 const stressSettings = {
   maxSessionTimeout: 3_600_000,

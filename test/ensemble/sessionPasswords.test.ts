@@ -10,7 +10,7 @@ import { TestEnsemble } from "./testEnsemble.ts";
 
 type Credentials = Pick<RawClient, "sessionId" | "password">;
 
-const prevented = { "zabra.secretSessionPasswords": false };
+const prevented = { "zabra.protectSessions": false };
 const guess = ({ sessionId }: Credentials): Credentials => ({
   sessionId,
   password: Buffer.from(generateSessionPassword(sessionId)),
@@ -63,6 +63,14 @@ describe("session passwords", function () {
         expect(await resume(server.port, { sessionId: holder.sessionId, password })).to.equal(null);
       expect((await holder.ping()).err).to.equal(Code.ok);
       expect(await holder.exists("/lock")).to.equal(true);
+    });
+
+    it("does not take an invalid value of the setting for false", async () => {
+      const outcome = await startServer({ config: { "zabra.protectSessions": "yes" } }).then(
+        (other) => other.stop(),
+        String,
+      );
+      expect(outcome).to.include("must be true or false");
     });
 
     it("has its own secret in memory", async () => {

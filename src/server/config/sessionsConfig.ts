@@ -28,7 +28,7 @@ export function buildSessionsConfig(settings: Settings): SessionsConfig {
     localSessionsEnabled: settings.getBoolean("localSessionsEnabled"),
     localSessionsUpgradingEnabled: settings.getBoolean("localSessionsUpgradingEnabled"),
     closeSessionTxnEnabled: settings.getBoolean("closeSessionTxn.enabled"),
-    secretSessionPasswords: settings.getBoolean("zabra.secretSessionPasswords"),
+    secretSessionPasswords: settings.getBoolean("zabra.protectSessions"),
   };
 }
 

@@ -22,7 +22,7 @@ import {
 
 /** Terms that mark a setting as security-related wherever they occur in its name. */
 const SECURITY_TERM_PATTERN =
-  /sasl|kerberos|krb5|jaas|key.?(store|tab)|trust.?store|x509|cipher|ocsp|super.?(user|digest)|authenticat|authoriz|certificate|passw|encrypt|(white|allow|black|deny).?list|(client|enforce).?auth|auth.?provider|skip.?acl|port.?unification|open.?to.?anyone|^ssl|^tls/i;
+  /sasl|kerberos|krb5|jaas|key.?(store|tab)|trust.?store|x509|cipher|ocsp|super.?(user|digest)|authenticat|authoriz|certificate|passw|encrypt|(white|allow|black|deny).?list|(client|enforce).?auth|auth.?provider|skip.?acl|protect.?session|port.?unification|open.?to.?anyone|^ssl|^tls/i;
 /** Short terms that match only as whole words, so that `author` and `oracle` are not flagged. */
 const SECURITY_WORD_PATTERN =
   /^(ssl|m?tls|https|auth[nz]?|acls?|secure|security|certs?|crl|fips|audit|permissions?)$/;

@@ -49,7 +49,7 @@ export class Cluster {
   readonly slowDiskSids = new Set<bigint>();
   /** No sync that starts before this time completes earlier, on any disk. */
   disksStalledUntilMs = 0;
-  /** Whether a server has started with `zabra.secretSessionPasswords=false`. */
+  /** Whether a server has started with `zabra.protectSessions=false`. */
   hasPreventedSecretPasswords = false;
   /** Number of actions passed to `schedule()` that have not run yet. */
   pendingActionCount = 0;

@@ -100,6 +100,6 @@ export interface ProcessOptions {
   readonly clockRate: number;
   /** A bug injected into the server, or null for none. */
   readonly mutant: Mutant | null;
-  /** `zabra.secretSessionPasswords`. Defaults to true. */
+  /** `zabra.protectSessions`. Defaults to true. */
   readonly allowsSecretPasswords?: boolean;
 }

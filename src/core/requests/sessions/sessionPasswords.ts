@@ -19,7 +19,7 @@ export type PasswordVerdict = "valid" | "wrong" | "unverified";
 export class SessionPasswords {
   /** Null until this server has created or received one. Every session then has ZooKeeper's password. */
   secret: SessionSecret | null = null;
-  /** The setting `zabra.secretSessionPasswords`. */
+  /** The setting `zabra.protectSessions`. */
   readonly isAllowed: boolean;
   readonly #hashFunctions: HashFunctions;
   readonly #newKey: Uint8Array;

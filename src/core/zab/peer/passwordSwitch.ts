@@ -123,7 +123,7 @@ export class PasswordSwitch {
     this.#io.report(
       "warn",
       "sessions now have ZooKeeper's passwords, which a client can compute from their IDs. The cause is " +
-        `zabra.secretSessionPasswords=false, ZooKeeper or an earlier release on ${servers}`,
+        `zabra.protectSessions=false, ZooKeeper or an earlier release on ${servers}`,
     );
   }
 }

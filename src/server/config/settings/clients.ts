@@ -97,7 +97,7 @@ export const sessionSettings = {
     description:
       "Longest session timeout. A client that requests more gets this value. `-1` selects the default.",
   },
-  "zabra.secretSessionPasswords": {
+  "zabra.protectSessions": {
     kind: "prop",
     type: "boolean",
     default: true,

@@ -309,6 +309,8 @@ class ProcessTest extends Clients {
     captureStandardError();
     try (TestingServer broken = new TestingServer()) {
       DirectoryUtils.deleteRecursively(broken.getTempDirectory());
+      // The server would create a missing directory again, but not in place of a file.
+      Files.createFile(broken.getTempDirectory().toPath());
       // Creating a session needs a transaction log, which the server cannot create.
       closeLater(new ZooKeeper(broken.getConnectString(), 20_000, event -> {}));
       waitUntil(() -> !isListening(broken.getPort()));
