@@ -156,7 +156,17 @@ export function Dialog({
   };
   return (
     <dialog class="dialog" ref={dialogRef} aria-label={title} onCancel={handleEscape} onClose={handleClose}>
-      <form onSubmit={handleSubmit} onInput={() => (isAskingToDiscard.value = false)}>
+      <form
+        onSubmit={handleSubmit}
+        // Key repeat must not submit after the first Enter has answered the prompt.
+        onKeyDown={(event) =>
+          event.repeat &&
+          event.key === "Enter" &&
+          !(event.target instanceof HTMLTextAreaElement) &&
+          event.preventDefault()
+        }
+        onInput={() => (isAskingToDiscard.value = false)}
+      >
         <h2>{title}</h2>
         {children}
         <SubmissionStatus submission={submission} />

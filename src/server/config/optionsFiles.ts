@@ -342,12 +342,25 @@ function checkCommands(
         (`${code}\n${blocks}`.search(SOURCE_COMMAND) !== -1 ||
           (text === "" && stderr.includes(" .: ")) ||
           hasComputedOptions(code, /[$`]/, outcome));
-      const loss = readsOptions
-        ? "the options in that file"
-        : text === "" && hasFailed
-          ? findAnyLoss()
-          : (findUnappliedOption(code, outcome) ??
-            (isOptional ? findUnappliedOption : findSkippedOption)(blocks, outcome));
+      // Only an assignment shows where the content of a file would have gone. The error of a loop's own
+      // redirection or substitution is recorded with the previous command.
+      const hasFailedRead =
+        message === "permission denied" &&
+        !(ASSIGNMENT.test(text) && /\$\(|`/.test(text)) &&
+        (text === "" || unreadableFile !== undefined || isInputFile(stderr, [path, getFile(command)]));
+      // `findUnappliedOption` checks the values of the options that the code names.
+      const unnamedOptions = code.replace(/-D\w[\w.]*=(?:\$\([^)]*\)|`[^`]*`|[^\s`"])*/g, "");
+      const computesOptions =
+        message === "command not found" &&
+        (code.search(SOURCE_COMMAND) !== -1 || hasComputedOptions(unnamedOptions, /[$`]/, outcome));
+      const loss = computesOptions
+        ? "the options that it supplies"
+        : readsOptions || hasFailedRead
+          ? "the options in that file"
+          : text === "" && hasFailed
+            ? findAnyLoss()
+            : (findUnappliedOption(code, outcome) ??
+              (isOptional ? findUnappliedOption : findSkippedOption)(blocks, outcome));
       if (loss === undefined && message === undefined && !isOptional) continue;
       // sh does not report commands, so its messages provide the line.
       const shLine = text === "" ? /: (?:line )?(\d+): /.exec(stderr)?.[1] : undefined;
@@ -368,6 +381,13 @@ function checkCommands(
         "correct the line, so that the shell reaches the end of the file",
       );
   }
+}
+
+/** Returns true if one of the scripts redirects input from the file that an error message names. */
+function isInputFile(stderr: string, scripts: readonly string[]): boolean {
+  const name = basename(/: ([^:\n]+): Permission denied/.exec(stderr)?.[1] ?? "");
+  const targets = scripts.flatMap((script) => readCode(script).match(/(?<![<\d])< *[^\s<(;]+/g) ?? []);
+  return name !== "" && targets.some((target) => target.includes(name) || /\$\{?\w+\}?"?$/.test(target));
 }
 
 function getFile({ origin }: ShellCommand): string {

@@ -190,6 +190,19 @@ describe("the security configuration", function () {
         expect(getError()).to.include(`${path} line 2: this command names a file that cannot be read`);
       });
 
+    for (const text of [
+      'while read -r line; do JVMFLAGS="$JVMFLAGS $line"; done <"$F"',
+      'export $(grep -v "^#" "$F" | xargs)',
+      'read -r A <"$F"; JVMFLAGS=$A',
+      'for option in $(cat "$F"); do JVMFLAGS="$JVMFLAGS $option"; done',
+      '. "$ZOOCFGDIR/$(missing-hostname).env"',
+      'A=$(missing-vault); JVMFLAGS="-Xmx1g $A"',
+    ])
+      it(`prevents startup if the options cannot be obtained in ${text}`, () => {
+        writeWithUnreadableFile("locked", text);
+        expect(getError()).to.match(/java\.env.* this command failed .* would be lost/);
+      });
+
     it("runs as its owner, and as a start only for a start", function () {
       skipUnless(this, "chown");
       chownSync(write("java.env", `echo "$(id -u) $(id -G) $1" >${dir}/ran`), 12345, 0);
