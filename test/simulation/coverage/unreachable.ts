@@ -48,6 +48,7 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "tree/dataTree.ts": ["findHighSequenceCounters"],
   },
   "Used only by a standalone server or `zabra observe`; the simulator runs only ensemble members": {
+    "requests/sessions/sessionPasswords.ts": ["decideAlone"],
     "zab/peer/configStore.ts": ["replace"],
     "storage/startupRecovery.ts": ["createMissingLogsError"],
     "storage/logTrust.ts": ["isRecordedLogMissing"],

@@ -122,9 +122,10 @@ export class AccidentExercise {
 
   /** Deletes the small files of a running member, which writes them again. */
   async #deleteStateFiles(process: SimulatedProcess): Promise<void> {
-    for (const name of [historyFileName, "acceptedEpoch", "currentEpoch"])
+    for (const name of [historyFileName, "sessionSecret", "acceptedEpoch", "currentEpoch"])
       process.disk.eraseFile(`${dataDir}/${name}`);
     check(process.peer?.hasHistoryFile === true, "a serving member has no identity");
+    check(process.peer.hasSecretFile, "a serving member has no session secret");
     process.handleInput(() => process.peer?.rewriteStateFiles());
     this.#ensemble.time.schedule(0, () => undefined);
     await this.#ensemble.advance(tickTimeMs);

@@ -163,7 +163,7 @@ describe("PeerDisk", () => {
     fileSystem.onOperation = ({ name }) => {
       if (name !== "write") return undefined;
       writeCount++;
-      throw createDiskError("EIO");
+      throw createDiskError("EIO", name);
     };
     for (const zxids of [[1n, 2n, 3n], [4n]]) {
       for (const zxid of zxids) disk.writeCommittedZxid(zxid);
