@@ -7,6 +7,7 @@ import { adminCommands } from "../../src/server/admin/commandRoutes.ts";
 import { FOUR_LETTER_COMMANDS } from "../../src/server/admin/fourLetter/namesAndWhitelist.ts";
 import { sendFourLetterCommand } from "../harness/fourLetterClient.ts";
 import { sendHttpRequest } from "../harness/httpClient.ts";
+import { skipUnless } from "../harness/platform.ts";
 import { CreateFlags, encodeAcl, openAcl, RawClient, requests } from "../harness/rawClient.ts";
 import { authenticate } from "../harness/saslLogin.ts";
 import { AdminTestServer } from "../unit/server/admin/adminServer.ts";
@@ -365,7 +366,7 @@ for (const { name, settings, parent, acl, rootAcl, readers } of protections)
     }
 
     it("is stored only in files that other users cannot access", async function () {
-      if (process.platform === "win32") this.skip();
+      skipUnless(this, "fileModes");
       await server.request("/commands/snapshot", { headers: exposureCallers.superuser.headers });
       await server.server.stop();
       const files: string[] = [];
