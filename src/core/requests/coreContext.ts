@@ -10,6 +10,7 @@ import { RejectionLog } from "./limits/connectionLimits.ts";
 import { MemoryAdmission } from "./limits/lowMemory.ts";
 import { RequestThrottleQueue } from "./limits/requestThrottle.ts";
 import { ServerState } from "./serverState.ts";
+import { SessionExpiry } from "./sessions/sessionExpiry.ts";
 import { RequestRecorder } from "./telemetry/requestAndCommitMetrics.ts";
 import { Prep } from "./writes/prep.ts";
 import { SequenceLimit } from "./writes/sequenceLimit.ts";
@@ -25,6 +26,7 @@ export class CoreContext extends ServerState {
   readonly memory: MemoryAdmission;
   readonly watcherCleaner: WatcherCleaner;
   readonly connections: ConnectionManager;
+  readonly expiry: SessionExpiry;
   readonly authThrottle: SuperuserAuthThrottle;
   readonly throttleQueue: RequestThrottleQueue;
   readonly leases: SessionLeases;
@@ -59,6 +61,7 @@ export class CoreContext extends ServerState {
       this.watcherCleaner,
       (connection) => this.leases.isStale(connection),
     );
+    this.expiry = new SessionExpiry(this, this.connections);
     this.authThrottle = new SuperuserAuthThrottle(this.connections, clock);
     this.throttleQueue = new RequestThrottleQueue(this, this.connections);
     this.leases = new SessionLeases(this, this.connections, this.rejectionLog);

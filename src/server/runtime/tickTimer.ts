@@ -6,15 +6,6 @@ import type { Lifecycle } from "./lifecycle.ts";
 import { StallDetector, type Stall } from "./pauseMonitor.ts";
 import type { ServerClock } from "./time/clock.ts";
 
-/** Maximum time for which an event-loop stall defers expiry. */
-const maxDeferralMs = 2000;
-
-/** Sessions and connections that time out after `startMs` do not expire before `endMs`. */
-interface Deferral {
-  readonly startMs: number;
-  readonly endMs: number;
-}
-
 /**
  * Calls `tick` on `ZooKeeperServer` and `QuorumPeer` when their `nextDueMs` is reached, then flushes the
  * output.
@@ -29,8 +20,6 @@ export class TickTimer {
   #timer: NodeJS.Timeout | null = null;
   #timerDueMs = Infinity;
   #lastTimerMs = 0;
-  /** One deferral for each recent stall, oldest first. */
-  #deferrals: Deferral[] = [];
   #isWorkScheduled = false;
 
   constructor({ config, log, clock, lifecycle, flusher, stateMachines }: ServerContext) {
@@ -87,9 +76,7 @@ export class TickTimer {
 
   #getNextDueMs(): number {
     const { core, peer } = this.#stateMachines;
-    const deferral = this.#deferrals.at(0);
-    const coreDueMs = core?.getNextDueMs(deferral?.startMs ?? Infinity) ?? Infinity;
-    return Math.min(coreDueMs, deferral?.endMs ?? Infinity, peer?.nextDueMs ?? Infinity);
+    return Math.min(core?.nextDueMs ?? Infinity, peer?.nextDueMs ?? Infinity);
   }
 
   /** Arms the timer for the next deadline. Must be called for each new `ZooKeeperServer`. */
@@ -104,21 +91,15 @@ export class TickTimer {
     this.#updateBackgroundWork();
   }
 
-  /**
-   * Runs a tick. After an event-loop stall, reads pending input first, and defers new timeouts by twice the
-   * length of the stall. A leader needs that time to hear from its learners, because a large transaction
-   * that stalls the leader then stalls the learners too. Deferrals do not add up, so sessions still expire
-   * under repeated stalls. ZooKeeper reads input and expires sessions on separate threads.
-   */
+  /** Runs a tick. After an event-loop stall, reads pending input first. */
   #onTimer(expectedAtMs: number): void {
     this.#clock.update();
     const nowMs = this.#clock.monotonicMs;
     const startMs = this.#lastTimerMs;
     this.#lastTimerMs = nowMs;
-    this.#deferrals = this.#deferrals.filter(({ endMs }) => endMs > nowMs);
     const stallMs = this.#stallDetector.takeStallMs(nowMs - expectedAtMs);
     if (stallMs === 0) return this.#tick();
-    this.#deferrals.push({ startMs, endMs: nowMs + Math.min(2 * stallMs, maxDeferralMs) });
+    this.#stateMachines.core?.expiry.onStall(startMs, nowMs, stallMs);
     this.#log.debug({ stallMs: Math.round(stallMs) }, "the event loop stalled");
     setImmediate(() => {
       this.#clock.update();
@@ -128,7 +109,7 @@ export class TickTimer {
 
   #tick(): void {
     const { core, peer } = this.#stateMachines;
-    this.#lifecycle.runGuarded(() => core?.tick(this.#deferrals.at(0)?.startMs), undefined);
+    this.#lifecycle.runGuarded(() => core?.tick(), undefined);
     this.#lifecycle.runGuarded(() => peer?.tick(), undefined);
     if (this.#lifecycle.hasFailed) return;
     this.#timerDueMs = Infinity;

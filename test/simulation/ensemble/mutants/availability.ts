@@ -1,6 +1,7 @@
 import type { Mutant, Mutants } from "./mutant.ts";
 
 const detectorFile = "zab/peer/silentLeaderDetector.ts";
+const expiryFile = "requests/sessions/sessionExpiry.ts";
 const writePipelineFile = "requests/pipeline/writePipeline.ts";
 
 function replace(file: string, before: string, after: string): Mutant {
@@ -22,8 +23,8 @@ export const availabilityMutants: Mutants = {
   ),
   "general: a new leader keeps inherited sessions for too long": {
     patches: [
-      { file: detectorFile, before: "remainingMs + timeoutMs", after: "10 * remainingMs + timeoutMs" },
-      { file: detectorFile, before: "if (session?.owner === null)", after: "if (false)" },
+      { file: expiryFile, before: "formerEpochRemainingMs + ", after: "10 * formerEpochRemainingMs + " },
+      { file: expiryFile, before: "if (session.owner === null) sessions", after: "if (false) sessions" },
     ],
   },
   "general: a long task is not announced": replace(

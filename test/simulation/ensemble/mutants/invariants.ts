@@ -176,9 +176,9 @@ export const invariantMutants: Mutants = {
   "general: a resume does not restart the session timeout": {
     patches: [
       {
-        file: "requests/pipeline/sessionValidation.ts",
-        before: "wasLive = sessions.touch(session, clock.monotonicMs);",
-        after: "wasLive = true;",
+        file: "requests/sessions/sessionExpiry.ts",
+        before: "const isLive = sessions.touch(session, clock.monotonicMs);",
+        after: "const isLive = true;",
       },
     ],
   },

@@ -125,9 +125,9 @@ export const sessionMutants: Mutants = {
     ...globalSessionRaces,
     patches: [
       {
-        file: "zab/leaseGrantAndRenewal.ts",
-        before: "return !sessions.extend(session, timeout, clock.monotonicMs);",
-        after: "return !sessions.extend(session, timeout, clock.monotonicMs) && !session.closing;",
+        file: "requests/sessions/sessionExpiry.ts",
+        before: "return sessions.extend(session, remainingMs, clock.monotonicMs);",
+        after: "return sessions.extend(session, remainingMs, clock.monotonicMs) || session.closing;",
       },
     ],
   },

@@ -289,7 +289,7 @@ describe("ZooKeeperServer session handling", () => {
     const clients = Array.from({ length: maxIdleClosesPerTick + 1 }, () => harness.accept());
     const startMs = harness.clock.monotonicMs;
     harness.advance(20_000);
-    harness.server.deferExpiry(startMs, startMs + 21_000);
+    harness.server.expiry.onQuorumSilent(startMs, startMs + 21_000);
     for (const ms of [0, 1000]) harness.advance(ms);
     expect(clients.filter(({ isClosed }) => !isClosed)).to.have.length(0);
   });

@@ -7,8 +7,7 @@ const tickTimeMs = 500;
 
 describe("TickTimer after an event-loop stall", () => {
   let timer: TickTimer;
-  /** The time up to which the last tick could expire sessions. */
-  let expiredUntilMs: number;
+  let stalls: number[][];
   const clock = { monotonicMs: 0, update: () => undefined };
   const loopEvents = new EventEmitter();
 
@@ -21,18 +20,13 @@ describe("TickTimer after an event-loop stall", () => {
     clearInterval(keepAliveTimer);
   }
 
-  /** Returns how long the timer defers session expiration, in simulated milliseconds. */
-  async function measureExpirationDelayMs(): Promise<number> {
-    const startMs = clock.monotonicMs;
-    while (expiredUntilMs < startMs) await advance(50);
-    return clock.monotonicMs - startMs;
-  }
-
   beforeEach(() => {
+    stalls = [];
     const core = {
-      getNextDueMs: () => 0,
+      nextDueMs: 0,
       connections: { size: 1 },
-      tick: (limitMs = clock.monotonicMs) => (expiredUntilMs = limitMs),
+      expiry: { onStall: (...args: number[]) => stalls.push(args) },
+      tick: () => undefined,
     };
     timer = new TickTimer({
       config: { sessions: { tickTimeMs } },
@@ -47,22 +41,9 @@ describe("TickTimer after an event-loop stall", () => {
 
   afterEach(() => timer.stop());
 
-  it("defers session expiration until learners have recovered from the same stalls", async () => {
-    await advance(451);
-    await advance(451);
-    expect(await measureExpirationDelayMs()).to.be.at.least(900);
-  });
-
-  it("defers session expiration by at most two seconds", async () => {
-    await advance(60_000);
-    expect(await measureExpirationDelayMs()).to.equal(2000);
-  });
-
-  it("keeps expiring sessions under repeated stalls", async () => {
-    for (let i = 0; i < 20; i++) {
-      await advance(400);
-      await advance(50);
-      if (i > 5) expect(clock.monotonicMs - expiredUntilMs).to.be.below(2000);
-    }
+  it("reports the stall and the time of the previous tick to the core", async () => {
+    await advance(50);
+    await advance(5001);
+    expect(stalls.at(-1)).to.deep.equal([50, 5051, 5000]);
   });
 });

@@ -496,7 +496,7 @@ describe("session lease handling on a leader", () => {
       learner.supportsLeases = hasLeases;
       sessions.setOwner(sessions.get(client.sessionId), learner);
       for (let i = 0; i < 20; i++) {
-        granter.extendUnresponsiveSessions();
+        granter.checkLearnersWithoutLeases();
         harness.advance(1000);
       }
       expect(sessions.get(client.sessionId)?.closing).to.equal(hasLeases);
@@ -531,9 +531,10 @@ describe("session lease handling on a standalone server", () => {
     harness.createSession().create("/watched");
     const limitMs = harness.clock.monotonicMs;
     harness.clock.monotonicMs += timeoutMs;
-    harness.server.tick(limitMs);
+    harness.server.expiry.onStall(limitMs, harness.clock.monotonicMs, timeoutMs);
+    harness.server.tick();
     expect([client.connection.stale, client.connection.session?.closing]).to.deep.equal([true, false]);
-    expect(harness.server.getNextDueMs(limitMs)).to.be.above(harness.clock.monotonicMs);
+    expect(harness.server.nextDueMs).to.be.above(harness.clock.monotonicMs);
   });
 
   it("disconnects an expired client before the closeSession commits", () => {

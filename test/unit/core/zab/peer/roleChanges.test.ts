@@ -23,11 +23,9 @@ class TestPeer {
   readonly peer: QuorumPeer;
   readonly server = {
     stopped: false,
-    timeouts: new Map([[1n, 4000]]),
-    sessions: {
-      get: () => ({ owner: null }),
-      extend: this.record("extend"),
-      restartTimeout: this.record("restart"),
+    expiry: {
+      onElected: (remainingMs: number) => remainingMs > 0 && this.events.push("extend"),
+      onFormerEpochEnd: this.record("restart"),
     },
     writePath: { close: noop, getOutstanding: () => [] },
     asLearner: { revalidator: {} },

@@ -175,10 +175,7 @@ describe("SilentLeaderDetector", () => {
     probes[0]();
     election.state = PeerState.LOOKING;
     receive(2n);
-    const timeoutsMs: number[] = [];
-    const sessions = { get: () => ({}), extend: (_: object, ms: number) => timeoutsMs.push(ms) };
-    detector.extendSessions(stub({ sessions, timeouts: new Map([[1n, 4000]]), clock }));
-    expect(timeoutsMs).to.deep.equal([5000]);
+    expect(detector.formerEpochRemainingMs).to.equal(1000);
   });
 
   it("makes a leader check its quorum only while the pre-votes of a quorum are recent", () => {
@@ -193,27 +190,13 @@ describe("SilentLeaderDetector", () => {
   });
 
   describe("on a new leader", () => {
-    /** Server 1 has received a pre-vote in `state`, and now leads. Session 1 has resumed, and 3 has ended. */
+    /** Server 1 has received a pre-vote in `state`, and now leads. */
     function lead(state: PeerState = PeerState.LOOKING) {
       const fixture = setUp();
       fixture.election.state = state;
       fixture.receive(2n);
       const calls: string[] = [];
-      const sessions = Object.assign(
-        new Map([
-          [1n, { id: 1, owner: {} }],
-          [2n, { id: 2, owner: null }],
-        ] as [bigint, object][]),
-        {
-          extend: ({ id }: { id: number }) => calls.push(`extend ${id}`),
-          restartTimeout: ({ id }: { id: number }) => calls.push(`restart ${id}`),
-        },
-      );
-      const server = {
-        sessions,
-        timeouts: new Map([1n, 2n, 3n].map((id) => [id, 4000])),
-        clock: fixture.clock,
-      };
+      const server = { expiry: { onFormerEpochEnd: () => calls.push("withdraw") } };
       const withdraw = (servingSids: bigint[], leaderServer: object | null = server): string[] => {
         const learners = new Map(servingSids.map((sid) => [sid, { isServing: true }]));
         fixture.detector.withdrawExtensionIfPossible(stub({ learners, server: leaderServer }));
@@ -224,16 +207,14 @@ describe("SilentLeaderDetector", () => {
 
     it("extends the sessions only if the election was early", () => {
       for (const state of [PeerState.LOOKING, PeerState.FOLLOWING]) {
-        const { detector, calls, server } = lead(state);
-        detector.extendSessions(stub(server));
-        expect(calls).to.deep.equal(state === PeerState.LOOKING ? ["extend 1", "extend 2"] : []);
+        expect(lead(state).detector.formerEpochRemainingMs > 0).to.equal(state === PeerState.LOOKING);
       }
     });
 
     it("withdraws the extension of the sessions that have not resumed, once all members serve", () => {
       const { withdraw } = lead();
       expect([withdraw([2n, 3n], null), withdraw([2n])]).to.deep.equal([[], []]);
-      expect([withdraw([2n, 3n]), withdraw([2n, 3n])]).to.deep.equal([["restart 2"], []]);
+      expect([withdraw([2n, 3n]), withdraw([2n, 3n])]).to.deep.equal([["withdraw"], []]);
     });
 
     it("does not remember the lost connection of an unknown server", () => {
