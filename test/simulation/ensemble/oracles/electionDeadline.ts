@@ -4,11 +4,11 @@ import type { Cluster } from "../cluster.ts";
 import type { SimulatedProcess } from "../simulatedProcess.ts";
 
 /** An outdated vote can prevent a decision for 5 s. The rest allows for another round. */
-const baseLimitMs = 8000;
+const limitMs = 8000;
 
 /**
- * Requires an election to end in time if the network is healthy and the rules let a quorum vote. This also
- * holds if no quorum has kept its data, when the run would otherwise be inconclusive.
+ * Requires an election to end in time if the network is healthy and the rules let a quorum vote, however long
+ * the resend intervals have become. This also holds if no quorum has kept its data, when the run would otherwise be inconclusive.
  */
 export class ElectionDeadline {
   readonly #cluster: Cluster;
@@ -23,15 +23,13 @@ export class ElectionDeadline {
   /** Call periodically. */
   check(): void {
     const cluster = this.#cluster;
-    const { time, settings, reporter } = cluster;
+    const { time, reporter } = cluster;
     const processes = cluster.sids.flatMap((sid) => cluster.getProcess(sid) ?? []);
     const voters = this.#findElectors(processes);
     const state = [...processes, ...voters.map(({ peer }) => peer?.currentVote)];
     if (state.length !== this.#state.length || state.some((item, i) => item !== this.#state[i]))
       this.#sinceMs = time.nowMs;
     this.#state = state;
-    // A member that may lack writes needs one resend to request fresh votes, and a lost vote needs another.
-    const limitMs = baseLimitMs + 2 * (settings.peer.election.maxNotificationIntervalMs ?? Infinity);
     if (voters.length > 0 && time.nowMs - this.#sinceMs > limitMs)
       reporter.reportViolation(
         `servers ${voters.map(({ sid }) => sid).join(", ")} elected no leader within ${limitMs} ms ` +
