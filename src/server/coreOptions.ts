@@ -5,6 +5,7 @@ import { SaslNegotiation, type SaslOptions } from "../core/auth/sasl/negotiation
 import type { AuthSettings, RegisteredProvider } from "../core/auth/settings.ts";
 import { computeOutstandingLimitShare } from "../core/requests/limits/outstandingAndLargeRequests.ts";
 import type { ServerOptions } from "../core/requests/serverOptions.ts";
+import { maxGraceMs } from "../core/requests/sessions/sessionExpiry.ts";
 import { SessionPasswords } from "../core/requests/sessions/sessionPasswords.ts";
 import { nodeHashFunctions } from "../node/hashFunctions.ts";
 import { findCharset, getLegacyCharsets } from "../node/jvmCharsets.ts";
@@ -45,6 +46,7 @@ export function buildCoreOptions(config: ServerConfig): Required<Omit<ServerOpti
       config.ensemble?.config.votingMembers.size ?? 1,
     ),
     maxOutboundBytes,
+    maxGraceMs,
     ackLoggingFrequency: config.ensemble?.ackLoggingFrequency ?? 0,
     linearizableReads: config.ensemble?.linearizableReads ?? false,
     enableEagerAclCheck: config.auth.enableEagerAclCheck,

@@ -127,6 +127,8 @@ export interface ServerOptions extends SessionOptions, LimitOptions, ThrottleOpt
   readonly maxEndedSessions?: number;
   /** Whether `SessionLeases` are enforced. Requires a real-time clock. Defaults to true. */
   readonly sessionLeases?: boolean;
+  /** See `computeGraceMs`. All members of an ensemble must agree on it, so it is not a setting. */
+  readonly maxGraceMs: number;
   /** The audit log. Null or omitted if audit logging is disabled. */
   readonly auditLog?: AuditLog | null;
   /** Hooks for observing server activity. Omit if no listeners will be registered. */

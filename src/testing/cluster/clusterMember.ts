@@ -269,7 +269,8 @@ export class ClusterMember {
       wrapClient: (client) => this.#attachProxy(client, null),
       configureCore: (serverOptions, realClock, role) => {
         if (role.kind === "leader") onLeader(this.id);
-        return clock.configureCore(serverOptions, realClock);
+        // Tests rely on exact expiry times.
+        return clock.configureCore({ ...serverOptions, maxGraceMs: 0 }, realClock);
       },
       onRoleStart: (core) => {
         for (const listener of this.#roleListeners) listener(core);

@@ -131,6 +131,8 @@ export class PeerRunner {
           this.#getProcess(BigInt(args[0])),
           parseFields(args.slice(1), ["session", "timeout"]),
         );
+      case "ping":
+        return this.#clients.keepPinging(target, Number(args[0]));
       case "close-session":
         return this.#clients.closeSession(target);
       case "create":
@@ -217,7 +219,7 @@ export class PeerRunner {
   /** Returns a server's settings. Unless a field sets them, observers have no random delays. */
   #createSettings(fields: Fields): Settings {
     const { server, peer, storage } = simulatorSettings;
-    const { tickTimeMs } = defaultCoreOptions;
+    const { tickTimeMs, maxGraceMs } = defaultCoreOptions;
     const reconfigEnabled = fields.has("reconfig");
     const getOracleSid = (): bigint | null => this.#oracleSid;
     return {
@@ -225,6 +227,7 @@ export class PeerRunner {
       server: {
         ...server,
         tickTimeMs,
+        maxGraceMs,
         maxSessionTimeoutMs: 20 * tickTimeMs,
         localSessionsEnabled: fields.has("read-only"),
         auth: { ...server.auth, skipAcl: true },
@@ -234,6 +237,7 @@ export class PeerRunner {
         ...peer,
         ...defaultEnsembleConfig,
         tickTimeMs,
+        maxGraceMs,
         connectLimit: defaultEnsembleConfig.initLimit,
         election: defaultEnsembleConfig,
         observerDelayMs: Number(fields.get("observerDelayMs") ?? 0),
@@ -245,7 +249,7 @@ export class PeerRunner {
         reconfigEnabled,
         hasObserverMasters: fields.has("observer-masters"),
         readOnlyModeEnabled: fields.has("read-only"),
-        leaderTimeoutMs: Number(fields.get("leaderTimeoutMs") ?? defaultEnsembleConfig.leaderTimeoutMs),
+        leaderTimeoutMs: Number(fields.get("leaderTimeoutMs") ?? 1800),
       },
       storage: {
         ...storage,

@@ -15,6 +15,7 @@ import type { Transcript } from "./transcript.ts";
 
 /** The longest timeout that a server grants, so that a client does not have to send pings. */
 const sessionTimeoutMs = 40_000;
+const pingXid = -2;
 
 interface Link {
   readonly name: string;
@@ -75,13 +76,30 @@ export class ScriptedClients {
     );
   }
 
+  /** Pings on the client's current connection every third of its timeout, for `durationMs`. */
+  keepPinging(name: string, durationMs: number): void {
+    const connection = this.#getConnection(name);
+    const intervalMs = Math.floor(connection.sessionTimeoutMs / 3);
+    for (let delayMs = intervalMs; delayMs <= durationMs; delayMs += intervalMs)
+      this.#time.schedule(delayMs, () => {
+        if (connection.phase !== "open") return;
+        this.#getLink(connection).decoder.trackRequest(pingXid, OpCode.ping);
+        this.send(connection, [encodeRequest(OpCode.ping, pingXid, {})]);
+      });
+  }
+
   closeSession(name: string): void {
     this.#request(name, OpCode.closeSession, {});
   }
 
-  #request(name: string, type: Parameters<typeof encodeRequest>[0], body: object): void {
+  #getConnection(name: string): ClientConnection {
     const connection = this.#connectionByName.get(name);
     if (connection === undefined) throw new Error(`client ${name} has not connected`);
+    return connection;
+  }
+
+  #request(name: string, type: Parameters<typeof encodeRequest>[0], body: object): void {
+    const connection = this.#getConnection(name);
     const xid = ++this.#lastXid;
     this.#getLink(connection).decoder.trackRequest(xid, type);
     this.send(connection, [encodeRequest(type, xid, body)]);
@@ -103,7 +121,7 @@ export class ScriptedClients {
         const { sessionId, passwd } = message.response;
         this.#sessionByName.set(name, { sessionId, passwd });
         this.#transcript.add("state", process.sid, `accepts client ${name}`);
-      } else if (message.kind === "reply") {
+      } else if (message.kind === "reply" && message.xid !== pingXid) {
         const result = message.err === 0 ? "OK" : `error ${message.err}`;
         this.#transcript.add("state", process.sid, `replies to client ${name}: ${result}`);
       }

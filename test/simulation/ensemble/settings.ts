@@ -78,9 +78,11 @@ export function sampleSettings(sampler: SettingSampler, serverCount: number): Se
   const hasStaticGrowth = serverCount === 5 && sampler.pickFlag("staticGrowth", false);
   const reconfigEnabled = sampler.pickFlag("reconfigEnabled", true) && oracleSid === null && !hasStaticGrowth;
   const prep = samplePrepOptions(sampler, reconfigEnabled);
+  // Most faults are shorter than the real grace, so the default is as much shorter as the tick.
+  const maxGraceMs = sampler.pick("maxGraceMs", 4.5 * tickTimeMs, 0, defaultCoreOptions.maxGraceMs);
   return {
-    server: { ...sampleServerOptions(sampler, tickTimeMs, bounds, prep.skipAcl), prep },
-    peer: samplePeerOptions(sampler, tickTimeMs, bounds, reconfigEnabled, serverCount),
+    server: { ...sampleServerOptions(sampler, tickTimeMs, bounds, prep.skipAcl), prep, maxGraceMs },
+    peer: { ...samplePeerOptions(sampler, tickTimeMs, bounds, reconfigEnabled, serverCount), maxGraceMs },
     storage: sampleStorageOptions(sampler, prep.digestEnabled),
     snapshotSizeFactor: sampler.pick("snapshotSizeFactor", 0.33, -1, 100),
     snapshotSliceNodes: sampler.pick("snapshotSliceNodes", 400, 2, 10),
@@ -183,7 +185,7 @@ function samplePeerOptions(
   bounds: Bounds,
   reconfigEnabled: boolean,
   serverCount: number,
-): SampledPeerOptions {
+): Omit<SampledPeerOptions, "maxGraceMs"> {
   const initLimit = sampler.pick("initLimit", 10, 5, 20);
   const maxConcurrentSyncs = sampler.pick("leader.maxConcurrentSyncs", 10, 1);
   return {
@@ -199,7 +201,7 @@ function samplePeerOptions(
     election: {
       finalizeWaitMs: sampler.pick("finalizeWait", 200, 5),
       minNotificationIntervalMs: sampler.pick("fastleader.minNotificationInterval", 200, 50),
-      maxNotificationIntervalMs: sampler.pick("fastleader.maxNotificationInterval", 3000, 500),
+      maxNotificationIntervalMs: sampler.pick("fastleader.maxNotificationInterval", 60_000, 3000, 500),
     },
     forceSnapshot: sampler.pickFlag("forceSnapshotSync", false),
     maxOutboundBytes: bounds.learnerBytesMax,

@@ -539,7 +539,9 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
       for (const { id } of this.#sessions) this.#protocolOracles.sessions.expectExpiry(id);
     await this.#runUntil(
       () => false,
-      maxSessionTimeoutMs + Math.max(sessionlessCnxnTimeoutMs * 2, 4000) + 4 * tickTimeMs,
+      maxSessionTimeoutMs +
+        Math.max(sessionlessCnxnTimeoutMs * 2, 4000, this.#cluster.settings.server.maxGraceMs + 1000) +
+        4 * tickTimeMs,
     );
     if (!this.#isFinished) checkNoLeaks(this.#cluster, this.#workloads);
     if (!this.#isFinished) checkAgreement(this.#cluster, this.history.tree);

@@ -28,11 +28,14 @@ describe("the verdict of the availability comparison", () => {
   it("allows two more disconnected clients than ZooKeeper has, but not three", () => {
     expect(listFailedMetrics(shortFault, createDisconnects(20), createDisconnects(18))).to.deep.equal([]);
     expect(listFailedMetrics(shortFault, createDisconnects(21), createDisconnects(18))).to.deep.equal([
-      "disconnects",
+      "disconnects of 30 s sessions",
     ]);
   });
 
-  it("does not judge the disconnects of shorter sessions", () => {
+  it("judges the disconnects of shorter sessions only under a stall", () => {
+    expect(
+      listFailedMetrics({ ...longFault, name: "bulkLoad" }, createDisconnects(3, 4), unaffected),
+    ).to.deep.equal(["disconnects of 4 s sessions"]);
     expect(listFailedMetrics(shortFault, createDisconnects(9, 10), unaffected)).to.deep.equal([]);
   });
 

@@ -5,6 +5,7 @@ import { RawClient } from "../../../../test/harness/rawClient.ts";
 import { allFaults } from "../faults/allFaults.ts";
 import type { Faults } from "../faults/fault.ts";
 import { cpuLimitFaults } from "../faults/cpuLimitFaults.ts";
+import { deadClientFaults } from "../faults/deadClientFaults.ts";
 import { grayFaults } from "../faults/grayFaults.ts";
 import { routineOperations } from "../faults/routineOperations.ts";
 import { transientFaults } from "../faults/transientFaults.ts";
@@ -12,7 +13,8 @@ import type { Cluster } from "../machines/cluster.ts";
 import { waitUntil } from "../timeouts.ts";
 
 export const freezeCount = 5;
-const maxFailoverMs = 2500;
+/** The default `zabra.leaderTimeoutMs`, and 700 ms for the election. */
+const maxFailoverMs = 4200;
 const busyLoopsPerCore = 4;
 
 /** Freezes the leader until another leader has committed a write, and returns how long that took. */
@@ -40,6 +42,7 @@ export const comparedFaults: Faults = {
   ),
   ...grayFaults,
   ...transientFaults,
+  ...deadClientFaults,
   ...cpuLimitFaults,
   ...routineOperations,
 };

@@ -18,9 +18,12 @@ export interface JudgedFault extends Pick<Fault, "maxElections"> {
 
 const relativeNoise = 0.1;
 
-/** Disconnects are judged only for this session timeout, and for faults up to this duration. */
+/** Disconnects of this session timeout are judged for all faults up to this duration. */
 const judgedTimeoutSeconds = 30;
 const maxShortFaultMs = 5000;
+/** The stalls under which the disconnects of every session timeout are judged. */
+const stallPattern =
+  /^(bulkLoad|congestedLeader|slowFollowerLink|leaderPause[1-5]s|brieflyPausedLeader|stutteringLeader)$/;
 /** Zabra disconnects a client if it cannot prove that keeping it is safe. */
 const disconnectTolerance = 2;
 
@@ -32,10 +35,14 @@ export function countDisconnects({ disconnectedClients }: Measurement, timeoutSe
 const limits: Readonly<
   Record<string, (fault: JudgedFault, zabra: Measurement, apache: Measurement) => boolean>
 > = {
-  disconnects: ({ durationMs }, zabra, apache) =>
-    durationMs <= maxShortFaultMs &&
-    countDisconnects(zabra, judgedTimeoutSeconds) >
-      countDisconnects(apache, judgedTimeoutSeconds) + disconnectTolerance,
+  ...Object.fromEntries(
+    timeoutsSeconds.map((seconds) => [
+      `disconnects of ${seconds} s sessions`,
+      ({ name, durationMs }: JudgedFault, zabra: Measurement, apache: Measurement) =>
+        (stallPattern.test(name) || (seconds === judgedTimeoutSeconds && durationMs <= maxShortFaultMs)) &&
+        countDisconnects(zabra, seconds) > countDisconnects(apache, seconds) + disconnectTolerance,
+    ]),
+  ),
   elections: ({ maxElections = Infinity }, zabra, apache) =>
     zabra.electionCount > Math.max(maxElections, apache.electionCount),
 };
@@ -75,18 +82,16 @@ interface Exemption {
   readonly faults: RegExp;
   /** The clients whose lost sessions are not compared. */
   readonly sessions?: RegExp;
-  /** The clients whose outages are not compared. */
-  readonly outages?: RegExp;
   /** The metrics that may be twice as high as ZooKeeper's. */
   readonly doubledMetrics?: RegExp;
 }
 
 /** The known cases in which Zabra is less available. docs/reliability.md must list each cause. */
 const exemptions: readonly Exemption[] = [
-  // The follower cannot renew leases in time. ZooKeeper keeps serving sessions that its leader expires.
-  { faults: /^slowFollowerLink$/, outages: /-(4|6|10)s-.*-follower$/ },
   // A ZooKeeper leader resumes sessions without a quorum, while its other connections are in TCP backoff.
-  { faults: /^networkOutage/, doubledMetrics: /^read outage$/ },
+  { faults: /^networkOutage[1-3]s$/, doubledMetrics: /^read outage$/ },
+  // After a longer outage, that backoff can also double the wait for writes, which short sessions do not survive.
+  { faults: /^networkOutage/, sessions: /-(4|6)s-/, doubledMetrics: / outage$/ },
   // The write blocks each member's only thread, so no client can reconnect.
   { faults: /^large.*100m$/, sessions: /^curator-(4|6)s-/, doubledMetrics: / outage$/ },
 ];
@@ -96,20 +101,14 @@ function findExemption(fault: string): Omit<Exemption, "faults"> {
 }
 
 function omitExemptClients(fault: string, measurement: Measurement): Measurement {
-  const { lostSessions, outages } = measurement;
-  const exemption = findExemption(fault);
-  return {
-    ...measurement,
-    lostSessions: lostSessions.filter((name) => !exemption.sessions?.test(name)),
-    outages: { ...outages, clients: outages.clients.filter(({ name }) => !exemption.outages?.test(name)) },
-  };
+  const { sessions } = findExemption(fault);
+  return { ...measurement, lostSessions: measurement.lostSessions.filter((name) => !sessions?.test(name)) };
 }
 
 export function listExemptions(fault: string): string[] {
-  const { sessions, outages, doubledMetrics } = findExemption(fault);
+  const { sessions, doubledMetrics } = findExemption(fault);
   return [
     sessions && `not compared: sessions of ${sessions}`,
-    outages && `not compared: outages of ${outages}`,
     doubledMetrics && `may be twice as high: ${doubledMetrics}`,
   ].filter((text) => text !== undefined);
 }

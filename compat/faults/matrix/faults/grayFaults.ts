@@ -1,12 +1,15 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { median } from "../../../../bench/table.ts";
 import { createCertificate } from "../../../../test/harness/certificates.ts";
+import { Code, RawClient, requests } from "../../../../test/harness/rawClient.ts";
 import type { Settings } from "../../../harness/server.ts";
 import { clearRules, countMatchedPackets, dropPackets } from "../machines/firewall.ts";
 import type { Machine } from "../machines/machine.ts";
 import type { NameServer } from "../machines/nameServer.ts";
 import { withBandwidthLimit, withPacketDelay } from "../machines/slowLinks.ts";
+import { formatSeconds } from "../report.ts";
 import { injectDiskFault } from "./diskFaults.ts";
 import type { Fault, FaultContext, Faults } from "./fault.ts";
 
@@ -56,6 +59,25 @@ function createSlowLinks(selectTargets: SelectTargets, roundTripMs: number, loss
       return `${delayedCount} packets delayed, ${lostCount} lost`;
     },
   };
+}
+
+/** Keeps up to 40 writes of 100 KB in flight until `shouldStop`, and returns the median time that one took. */
+async function importData({ port }: Machine, shouldStop: () => boolean): Promise<number> {
+  const client = await RawClient.openSession(port, 40_000);
+  await client.create("/bulk");
+  const request = requests.setData("/bulk", Buffer.alloc(100_000));
+  const [sentTimesMs, waitsMs]: number[][] = [[], []];
+  do {
+    // The window opens gradually, as it does for a client that reads its input.
+    while (!shouldStop() && sentTimesMs.length < Math.min(40, 1 + waitsMs.length)) {
+      client.submit(request);
+      sentTimesMs.push(performance.now());
+    }
+    if ((await client.next())?.err !== Code.ok) throw new Error("a write of the bulk load failed");
+    waitsMs.push(performance.now() - (sentTimesMs.shift() ?? 0));
+  } while (sentTimesMs.length > 0 || !shouldStop());
+  client.close();
+  return median(waitsMs);
 }
 
 /** Builds a fault that kills the leader after lookups have failed for long enough to empty all caches. */
@@ -108,6 +130,17 @@ export const grayFaults: Faults = {
     requiredCommands: ["tc"],
     inject: async ({ leader, waitFaultDuration }) =>
       `packets were throttled ${await withBandwidthLimit(leader, 100, waitFaultDuration)} times`,
+  },
+  bulkLoad: {
+    requiredCommands: ["tc"],
+    async inject({ leader, waitFaultDuration }) {
+      let [isOver, waitMs] = [false, 0];
+      await withBandwidthLimit(leader, 16_000, async () => {
+        const end = waitFaultDuration().then(() => (isOver = true));
+        [waitMs] = await Promise.all([importData(leader, () => isOver), end]);
+      });
+      return `the median write of the bulk load took ${formatSeconds(waitMs)}`;
+    },
   },
   dnsErrors: createDnsOutage(() => () => "error"),
   dnsTimeouts: createDnsOutage(() => () => "timeout"),

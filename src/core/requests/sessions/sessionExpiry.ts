@@ -1,6 +1,8 @@
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { ConnectionManager } from "../clients/connectionManager.ts";
+import type { ServerOptions } from "../serverOptions.ts";
 import type { ServerState } from "../serverState.ts";
+import type { ExpiryBucket } from "./expiryQueue.ts";
 import type { ExpiryListener, Session } from "./sessionTracker.ts";
 
 /** Maximum number of sessions expired per tick, so that other work is not starved. */
@@ -9,6 +11,27 @@ export const maxExpirationsPerTick = 250;
 const maxStallDeferralMs = 2000;
 /** Time beyond syncLimit, in ticks, for a learner to disconnect its clients after losing its leader. */
 const learnerShutdownTicks = 2;
+
+/** A protocol constant: members rely on every later leader to grant at least this much. */
+export const maxGraceMs = 9000;
+/** The part of the timeout for which a member can answer without a renewal, even if there is no grace. */
+const graceReductionRatio = 0.3;
+
+/**
+ * Returns how long a session outlives its deadline if a member that may serve it is silent. See
+ * docs/design/ensemble.md#grace-period.
+ */
+export function computeGraceMs(options: Pick<ServerOptions, "maxGraceMs">, loggedTimeoutMs: number): number {
+  return Math.max(0, options.maxGraceMs - graceReductionRatio * loggedTimeoutMs);
+}
+
+/** A learner's connection to this leader. Its PING responses report which sessions have been active. */
+export interface Reporter {
+  /** The learner has reported all activity before this time. */
+  readonly reportedMs: number;
+  /** Asks for a report that covers `untilMs`. `SessionExpiry.onReport` is called if it arrives. */
+  requestReport(untilMs: number): void;
+}
 
 /** Sessions and connections that time out after `startMs` do not expire before `endMs`. */
 interface Deferral {
@@ -30,6 +53,14 @@ export class SessionExpiry {
    */
   #deferrals: Deferral[] = [];
   #quorumDeferral: Deferral | null = null;
+  /** The sessions that have timed out but may still have a lease, with their deadlines at that time. */
+  readonly #overdueSessions = new Map<Session<ClientConnection>, number>();
+  #overdueCheckMs = Infinity;
+  /** The learners that can own sessions. */
+  readonly #reporterByOwner = new WeakMap<object, Reporter>();
+  /** When the leases end that learners have on sessions that they do not own. */
+  readonly #otherLeases = new WeakMap<Session, Map<Reporter, number>>();
+  #electedMs = -Infinity;
 
   constructor(state: ServerState, connections: ConnectionManager) {
     this.#state = state;
@@ -38,7 +69,11 @@ export class SessionExpiry {
 
   /** Time at which `tick` must next be called. */
   get nextDueMs(): number {
-    const deadlineMs = Math.min(this.#state.sessions.nextDueMs, this.#connections.nextDueMs);
+    const deadlineMs = Math.min(
+      this.#state.sessions.nextDueMs,
+      this.#overdueCheckMs,
+      this.#connections.nextDueMs,
+    );
     let dueMs = deadlineMs;
     for (const { startMs, endMs } of this.#deferrals)
       if (deadlineMs > startMs) dueMs = Math.max(dueMs, endMs);
@@ -55,11 +90,97 @@ export class SessionExpiry {
     const nowMs = clock.monotonicMs;
     this.#deferrals = this.#deferrals.filter(({ endMs }) => endMs > nowMs);
     const limitMs = Math.min(nowMs, ...this.#deferrals.map(({ startMs }) => startMs));
-    if (listener !== null && sessions.nextDueMs <= limitMs) {
+    if (listener !== null && Math.min(sessions.nextDueMs, this.#overdueCheckMs) <= limitMs) {
       for (const session of this.#findSessions(resumingIds)) sessions.touch(session, nowMs);
-      sessions.expireDue(limitMs, listener, maxExpirationsPerTick);
+      const count = this.#overdueCheckMs <= limitMs ? this.#expireOverdue(limitMs, listener) : 0;
+      const expireSession = listener.expireSession.bind(listener);
+      const postpone = (session: Session<ClientConnection>): boolean => this.#postpone(session, limitMs);
+      sessions.expireDue(limitMs, { expireSession, postpone }, maxExpirationsPerTick - count);
     }
     this.#connections.closeIdle(limitMs);
+  }
+
+  /** Returns the global sessions by deadline, for the `dump` command. Overdue sessions come first. */
+  getBuckets(): ExpiryBucket<Session<ClientConnection>>[] {
+    const buckets = new Map<number, Set<Session<ClientConnection>>>();
+    for (const [session, expiryMs] of this.#overdueSessions)
+      if (session.expiryMs === expiryMs)
+        buckets.set(expiryMs, (buckets.get(expiryMs) ?? new Set()).add(session));
+    return [
+      ...Array.from(buckets, ([expiryMs, elements]) => ({ expiryMs, elements })),
+      ...this.#state.sessions.getBuckets(),
+    ];
+  }
+
+  // ---- grace period ---------------------------------------------------------------------------------------
+
+  /** Called before the first request of a learner, which is the `owner` of its sessions. */
+  addLearner(owner: object, reporter: Reporter): void {
+    this.#reporterByOwner.set(owner, reporter);
+  }
+
+  /** Called when a requested report has arrived, after `onActivity` for each of its sessions. */
+  onReport(): void {
+    this.#overdueCheckMs = Math.min(this.#overdueCheckMs, this.#state.clock.monotonicMs);
+  }
+
+  /** Returns the number of expired sessions. */
+  #expireOverdue(limitMs: number, listener: ExpiryListener<ClientConnection>): number {
+    let count = 0;
+    this.#overdueCheckMs = Infinity;
+    for (const [session, expiryMs] of this.#overdueSessions) {
+      const isIdle = session.expiryMs === expiryMs && !session.closing;
+      if (isIdle && this.#postpone(session, limitMs)) continue;
+      this.#overdueSessions.delete(session);
+      if (!isIdle) continue;
+      session.closing = true;
+      listener.expireSession(session);
+      if (++count < maxExpirationsPerTick) continue;
+      this.#overdueCheckMs = limitMs;
+      break;
+    }
+    return count;
+  }
+
+  /** Keeps a session that has timed out if a member may still be serving it at `limitMs`. */
+  #postpone(session: Session<ClientConnection>, limitMs: number): boolean {
+    const graceMs = this.#getGraceMs(session);
+    if (graceMs === 0) return false;
+    let endMs = session.isInherited ? this.#electedMs + session.initialTimeoutMs + graceMs : -Infinity;
+    const awaitReport = (leaseEndMs: number, reporter: Reporter | undefined): void => {
+      if (reporter === undefined || leaseEndMs <= limitMs || reporter.reportedMs >= session.expiryMs) return;
+      reporter.requestReport(session.expiryMs);
+      endMs = Math.max(endMs, leaseEndMs);
+    };
+    awaitReport(session.expiryMs + graceMs, this.#findReporter(session.owner));
+    this.#otherLeases.get(session)?.forEach(awaitReport);
+    if (endMs <= limitMs) return false;
+    this.#overdueSessions.set(session, session.expiryMs);
+    this.#overdueCheckMs = Math.min(this.#overdueCheckMs, endMs);
+    return true;
+  }
+
+  /** Remembers that a learner has a lease up to the current deadline, although it will not be the owner. */
+  #addOtherLease(session: Session<ClientConnection>, learner: object | null): void {
+    const reporter = this.#findReporter(learner);
+    const graceMs = this.#getGraceMs(session);
+    if (reporter === undefined || graceMs === 0) return;
+    const leases = this.#otherLeases.get(session) ?? new Map<Reporter, number>();
+    for (const [other, endMs] of leases) if (endMs <= this.#state.clock.monotonicMs) leases.delete(other);
+    const endMs = Math.max(session.expiryMs + graceMs, leases.get(reporter) ?? -Infinity);
+    this.#otherLeases.set(session, leases.set(reporter, endMs));
+  }
+
+  /** No learner uses the grace before the first switch to secret passwords. */
+  #findReporter(owner: object | null): Reporter | undefined {
+    const hasSwitched = (this.#state.options.sessionPasswords.secret?.version ?? 0) > 0;
+    return owner !== null && hasSwitched ? this.#reporterByOwner.get(owner) : undefined;
+  }
+
+  /** A client can change the logged timeout by sending createSession, and a learner may know either value. */
+  #getGraceMs({ id, local, initialTimeoutMs }: Session): number {
+    const { options, timeouts } = this.#state;
+    return local ? 0 : computeGraceMs(options, Math.min(initialTimeoutMs, timeouts.get(id) ?? Infinity));
   }
 
   // ---- stalls and silence ---------------------------------------------------------------------------------
@@ -105,17 +226,18 @@ export class SessionExpiry {
    * or to its learners. Their timeouts must not start before that.
    */
   onElected(formerEpochRemainingMs: number): void {
-    const { sessions, timeouts, clock } = this.#state;
-    if (formerEpochRemainingMs <= 0) return;
-    for (const session of this.#findSessions(timeouts.keys()))
-      sessions.extend(session, formerEpochRemainingMs + session.timeoutMs, clock.monotonicMs);
-  }
-
-  /** Withdraws the extension of the sessions that have not resumed. */
-  onFormerEpochEnd(): void {
-    const { sessions, timeouts, clock } = this.#state;
-    for (const session of this.#findSessions(timeouts.keys()))
-      if (session.owner === null) sessions.restartTimeout(session, clock.monotonicMs);
+    const { sessions, timeouts, tree, options, clock } = this.#state;
+    this.#electedMs = clock.monotonicMs;
+    for (const session of this.#findSessions(timeouts.keys())) {
+      session.isInherited = true;
+      // Only members with leases can serve such a session, and they disconnect a lock holder in time.
+      const hasLease =
+        options.maxGraceMs > 0 &&
+        options.sessionPasswords.isProtected(session.id) &&
+        tree.getEphemeralCount(session.id) > 0;
+      if (formerEpochRemainingMs > 0 && !hasLease)
+        sessions.extend(session, formerEpochRemainingMs + session.timeoutMs, clock.monotonicMs);
+    }
   }
 
   /** The client of a kept connection is not cut off with the former leader, so it needs no extension. */
@@ -131,10 +253,11 @@ export class SessionExpiry {
    */
   onResume(session: Session<ClientConnection>, timeoutMs: number, hasPendingWrite: boolean): boolean {
     const { sessions, tree, timeouts, role, clock } = this.#state;
-    session.timeoutMs = timeoutMs;
-    const isLive = sessions.touch(session, clock.monotonicMs);
     const canHaveLease =
       role.kind === "leader" && (hasPendingWrite || tree.getEphemeralCount(session.id) > 0);
+    if (canHaveLease) this.#addOtherLease(session, session.owner);
+    session.timeoutMs = timeoutMs;
+    const isLive = sessions.touch(session, clock.monotonicMs);
     if (canHaveLease && session.owner !== null) return isLive;
     sessions.restartTimeout(session, clock.monotonicMs);
     // Without an owner, only a former leader has granted leases, which end within the logged timeout.
@@ -161,7 +284,9 @@ export class SessionExpiry {
     // A connection that was kept through the election has not resumed, and the timeout of a session without
     // an owner may still be shortened.
     session.owner ??= learner;
-    return sessions.extend(session, remainingMs, clock.monotonicMs);
+    const isLive = sessions.extend(session, remainingMs, clock.monotonicMs);
+    if (session.owner !== learner) this.#addOtherLease(session, learner);
+    return isLive;
   }
 
   *#findSessions(ids: Iterable<bigint>): Generator<Session<ClientConnection>> {

@@ -70,8 +70,13 @@ export class SessionPasswords {
 
   /** Returns the password for a ConnectResponse. */
   getPassword(sessionId: bigint): Uint8Array {
-    const isProtected = getMarker(sessionId) === this.#currentMarker;
-    return (isProtected ? this.#deriveSecretPassword(sessionId) : null) ?? generateSessionPassword(sessionId);
+    const password = this.isProtected(sessionId) ? this.#deriveSecretPassword(sessionId) : null;
+    return password ?? generateSessionPassword(sessionId);
+  }
+
+  /** Returns whether the session has a secret password, with which ZooKeeper and 0.3.0 cannot resume it. */
+  isProtected(sessionId: bigint): boolean {
+    return getMarker(sessionId) === this.#currentMarker;
   }
 
   verify(sessionId: bigint, password: Uint8Array | null): PasswordVerdict {

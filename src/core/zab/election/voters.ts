@@ -90,11 +90,6 @@ class ProcessFacts {
   hasOverride = false;
   /** [silentLeaderDetector] The voter's latest pre-votes. */
   preVotes: PreVoteSeries | null = null;
-  /**
-   * [silentLeaderDetector] True if the member has closed its connection since the last early election, and
-   * has sent nothing since then.
-   */
-  hasStopped = false;
 }
 
 class VoterRecord {

@@ -49,8 +49,8 @@ export class ConnectionKeeper implements ConnectionRetention {
       const { size } = server.clients.connections;
       if (size > 0)
         this.#report(
-          `suspending client connections (${size}) until there is a leader, for at most a third of their ` +
-            "session timeout and 4 s (zabra.keepConnections)",
+          `suspending client connections (${size}) until there is a leader, for at most 4 s ` +
+            "(zabra.keepConnections)",
         );
       return;
     }

@@ -147,7 +147,11 @@ export class LearnerManager {
     const isNewLeader = leaderSid !== this.#vote?.leader || vote.electionEpoch !== this.#vote.electionEpoch;
     const shouldBackOff = !isNewLeader && this.#failedAttemptCount >= failuresBeforeBackoff;
     this.#vote = vote;
-    learner.start(Math.max(master.delayMs, shouldBackOff ? tickTimeMs / 2 : 0), isNewLeader);
+    const graceMs =
+      isParticipant || lastSeen.votingMembers.has(sid)
+        ? history.passwordSwitch.getJoinDelayMs(leaderSid, options.maxGraceMs)
+        : 0;
+    learner.start(Math.max(master.delayMs, shouldBackOff ? tickTimeMs / 2 : 0, graceMs), isNewLeader);
     if (this.#isElectedLeader(leaderSid) && voters.get(leaderSid).connection.isLost) learner.suspectLeader();
   }
 

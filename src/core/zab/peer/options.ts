@@ -22,6 +22,8 @@ export interface PeerOptions {
   readonly syncLimit: number;
   /** The silence after which a quorum replaces its leader (zabra.leaderTimeoutMs), or 0 for syncLimit. */
   readonly leaderTimeoutMs: number;
+  /** See `ServerOptions.maxGraceMs`. */
+  readonly maxGraceMs: number;
   /** Connection timeout and retry delay for connecting to the leader. See `LearnerTimeouts`. */
   readonly connectLimit: number;
   readonly connectDelayMs: number;

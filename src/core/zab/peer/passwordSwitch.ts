@@ -1,4 +1,6 @@
+import type { Notification } from "../../../../protocol/records/election.ts";
 import type { SessionSecret } from "../../../../protocol/records/extensions.ts";
+import type { Clock } from "../../clock.ts";
 import { formatServerList } from "../../metrics/healthChecks.ts";
 import type { SessionPasswords } from "../../requests/sessions/sessionPasswords.ts";
 import { formatSessionSecret } from "../../storage/sessionSecretFile.ts";
@@ -16,14 +18,20 @@ export class PasswordSwitch {
   readonly #data: Pick<PeerData, "sessionPasswords" | "timeouts">;
   readonly #config: Pick<ConfigStore, "committed" | "lastSeen">;
   readonly #io: Pick<PeerIo, "disk" | "report">;
+  readonly #clock: Clock;
   /** The version in each server's latest notification, or null if it needs ZooKeeper's passwords. */
   readonly #versionBySid = new Map<bigint, number | null>();
+  /** The servers that run ZooKeeper or 0.3.0, or that have neither data nor secret passwords. */
+  readonly #outdatedSids = new Set<bigint>();
+  #switchedOffMs = -Infinity;
 
   constructor(
     data: Pick<PeerData, "sessionPasswords" | "timeouts">,
     config: Pick<ConfigStore, "committed" | "lastSeen">,
     io: Pick<PeerIo, "disk" | "report">,
+    clock: Clock,
   ) {
+    this.#clock = clock;
     this.#data = data;
     this.#config = config;
     this.#io = io;
@@ -36,14 +44,40 @@ export class PasswordSwitch {
   }
 
   /** @param hasSameHistory If false, the version may count the switches of another ensemble. */
-  onNotification(sid: bigint, version: number | undefined, hasSameHistory: boolean): void {
+  onNotification(
+    sid: bigint,
+    { secretVersion: version, history }: Pick<Notification, "secretVersion" | "history">,
+    hasSameHistory: boolean,
+  ): void {
+    if (version === undefined && history === undefined) this.#outdatedSids.add(sid);
+    else this.#outdatedSids.delete(sid);
     if (version === undefined) this.#versionBySid.set(sid, null);
     else this.#versionBySid.set(sid, hasSameHistory ? version : 0);
   }
 
   /** A server announces itself before a reconfiguration adds it, so it is known while it is connected. */
   onConnectionLost(sid: bigint): void {
-    if (!this.#config.lastSeen.servers.has(sid)) this.#versionBySid.delete(sid);
+    if (this.#config.lastSeen.servers.has(sid)) return;
+    this.#versionBySid.delete(sid);
+    this.#outdatedSids.delete(sid);
+  }
+
+  /**
+   * Called when a voter has elected another server. Returns how long the voter must wait before it helps to
+   * establish that leader. Members that are cut off rely on the grace until `maxGraceMs` after the switch.
+   */
+  getJoinDelayMs(leaderSid: bigint, maxGraceMs: number): number {
+    if (!this.#outdatedSids.has(leaderSid)) return 0;
+    this.adopt(null);
+    const delayMs = Math.max(0, this.#switchedOffMs + maxGraceMs - this.#clock.monotonicMs);
+    if (delayMs > 0)
+      this.#io.report(
+        "warn",
+        `waiting ${Math.ceil(delayMs)} ms before joining server ${leaderSid}, which runs ZooKeeper or an earlier ` +
+          "release and could expire sessions that still hold locks. To avoid this wait, set " +
+          "zabra.protectSessions=false before you downgrade or add such a server",
+      );
+    return delayMs;
   }
 
   /** Each learner offers its secret. If the leader has lost its own, a new key would expire the sessions. */
@@ -113,7 +147,9 @@ export class PasswordSwitch {
     const passwords = this.#data.sessionPasswords;
     if (passwords === null) return false;
     const previousText = formatSessionSecret(passwords.secret);
+    const wasEnabled = passwords.isEnabled;
     change(passwords);
+    if (wasEnabled && !passwords.isEnabled) this.#switchedOffMs = this.#clock.monotonicMs;
     if (formatSessionSecret(passwords.secret) === previousText) return false;
     this.store();
     return true;

@@ -234,7 +234,7 @@ export class LiveServerView implements ServerView {
     const local =
       localSessions && this.#toExpiryView(localSessions.getLocalBuckets(), localSessions.localCount, getId);
     if (learnerSessions !== null) return { local, global: { timeoutMsBySession: timeouts } };
-    return { local, global: this.#toExpiryView(sessions.getBuckets(), sessions.globalCount, getId) };
+    return { local, global: this.#toExpiryView(this.#core.expiry.getBuckets(), sessions.globalCount, getId) };
   }
 
   /** Copies the elements of all buckets, so that the view does not change while it is being read. */

@@ -178,7 +178,7 @@ export const electionSettings = {
     kind: "prop",
     type: "int",
     unit: "ms",
-    default: 1800,
+    default: 3500,
     addedIn: "Zabra",
     description:
       "How long a Zabra leader may be [silent](../design/ensemble.md#silent-leaders) before a quorum of " +

@@ -24,7 +24,6 @@ export const availabilityMutants: Mutants = {
   "general: a new leader keeps inherited sessions for too long": {
     patches: [
       { file: expiryFile, before: "formerEpochRemainingMs + ", after: "10 * formerEpochRemainingMs + " },
-      { file: expiryFile, before: "if (session.owner === null) sessions", after: "if (false) sessions" },
     ],
   },
   "general: a long task is not announced": replace(

@@ -73,7 +73,7 @@ export const electionAndDiscoveryMutants: Mutants = {
   ),
   "general: the response to an earlier PING completes a read barrier": patch(
     "leader/learnerHandler",
-    "this.#remainingResponseCount = this.#outstandingCount;",
+    "this.#remainingResponseCount = this.#sentTimesMs.length;",
     "this.#remainingResponseCount = 1;",
   ),
   "general: the ACKs of an earlier proposal complete a read barrier": patch(

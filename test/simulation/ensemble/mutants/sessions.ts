@@ -11,6 +11,9 @@ const localSessionRaces = {
 };
 const overlappingWrites: Mutant = { ...globalSessionRaces, faultKinds: ["overlapWrites"] };
 
+const expiryFile = "requests/sessions/sessionExpiry.ts";
+const leasesFile = "requests/clients/sessionLeases.ts";
+
 /** One-line bugs in the rules for sessions and in the validation of writes. */
 export const sessionMutants: Mutants = {
   "a leader rejects the close of a session that has moved": {
@@ -106,7 +109,7 @@ export const sessionMutants: Mutants = {
     ...globalSessionRaces,
     patches: [
       {
-        file: "requests/clients/sessionLeases.ts",
+        file: leasesFile,
         before: "Math.min(sessionTimeoutMs, this.#state.timeouts.get(sessionId) ?? Infinity)",
         after: "sessionTimeoutMs",
       },
@@ -125,9 +128,9 @@ export const sessionMutants: Mutants = {
     ...globalSessionRaces,
     patches: [
       {
-        file: "requests/sessions/sessionExpiry.ts",
-        before: "return sessions.extend(session, remainingMs, clock.monotonicMs);",
-        after: "return sessions.extend(session, remainingMs, clock.monotonicMs) || session.closing;",
+        file: expiryFile,
+        before: "const isLive = sessions.extend(session, remainingMs, clock.monotonicMs);",
+        after: "const isLive = sessions.extend(session, remainingMs, clock.monotonicMs) || session.closing;",
       },
     ],
   },
@@ -140,6 +143,56 @@ export const sessionMutants: Mutants = {
         after: "void sessionId;",
       },
     ],
+  },
+  "general: a leader does not wait for the report of a session's owner": {
+    patches: [
+      {
+        file: expiryFile,
+        before: "awaitReport(session.expiryMs + graceMs, this.#findReporter(session.owner));",
+        after: "",
+      },
+    ],
+  },
+  "general: a leader forgets the lease of a member that a session has left": {
+    patches: [
+      { file: expiryFile, before: "this.#otherLeases.get(session)?.forEach(awaitReport);", after: "" },
+    ],
+  },
+  "general: a new leader grants inherited sessions no grace": {
+    patches: [{ file: expiryFile, before: "session.isInherited = true;", after: "" }],
+  },
+  "general: a report counts for a later deadline": {
+    patches: [
+      {
+        file: expiryFile,
+        before: "reporter.reportedMs >= session.expiryMs",
+        after: "reporter.reportedMs >= session.expiryMs - session.timeoutMs",
+      },
+    ],
+  },
+  "general: a leader waits for the grace although the member has reported": {
+    patches: [{ file: expiryFile, before: " || reporter.reportedMs >= session.expiryMs", after: "" }],
+  },
+  "general: a member uses the grace for a client that it has reported as idle": {
+    patches: [
+      {
+        file: leasesFile,
+        before:
+          "if (session.idleEndMs >= confirmedMs + idleRatio * connection.sessionTimeoutMs) return confirmedMs;",
+        after: "",
+      },
+    ],
+  },
+  "general: an observer of an observer master uses the grace": {
+    patches: [
+      { file: "zab/leaseGrantAndRenewal.ts", before: "enable(!hasObserverMaster)", after: "enable(true)" },
+    ],
+  },
+  "general: a member uses the grace without secret passwords": {
+    patches: [{ file: leasesFile, before: " && this.#state.options.sessionPasswords.isEnabled", after: "" }],
+  },
+  "general: a member leaves no grace for clock drift": {
+    patches: [{ file: leasesFile, before: "usableGraceRatio * computeGraceMs", after: "computeGraceMs" }],
   },
   "local sessions expire late": {
     ...localSessionRaces,

@@ -1,5 +1,6 @@
 import type { Cluster } from "../cluster.ts";
 import type { History } from "./history.ts";
+import { getGraceMs } from "./protocol/leaseBounds.ts";
 import { toHex } from "./reporter.ts";
 
 /** What an ensemble must achieve under one recurring fault. */
@@ -70,8 +71,10 @@ export class AvailabilityOracle {
       reporter.reportViolation(`a write has not committed for ${getWaitMs(this.#writeStartMs)} ms`);
     if (this.#deadSession === null || !this.#history.liveSessions.has(this.#deadSession.id)) return;
     const { id, timeoutMs, sinceMs } = this.#deadSession;
-    // The fault can delay both the last touch and the close. A new leader can wait for syncLimit first.
-    const extensionMs = electionCount > 0 ? syncLimit * tickTimeMs : 0;
+    // The fault can delay both the last touch and the close. A new leader can wait for syncLimit first,
+    // or for the grace.
+    const extensionMs =
+      electionCount > 0 ? Math.max(syncLimit * tickTimeMs, getGraceMs(settings, timeoutMs)) : 0;
     if (getWaitMs(sinceMs) > extensionMs + 1.05 * timeoutMs + 2 * tickTimeMs + 2 * maxDelayMs)
       reporter.reportViolation(
         `the dead session ${toHex(id)} with timeout ${timeoutMs} is alive after ${getWaitMs(sinceMs)} ms`,

@@ -35,6 +35,7 @@ export interface HistoryListener {
 interface SessionClose {
   readonly proposedMs: number;
   readonly hadEphemerals: boolean;
+  readonly isExpiry: boolean;
 }
 
 const successOutcome: WriteOutcome = { err: 0, paths: [], violation: null };
@@ -276,6 +277,7 @@ export class History {
       this.closedSessions.set(sessionId, {
         proposedMs: proposal.proposedMs,
         hadEphemerals: paths.length > 0,
+        isExpiry: !proposal.request.isFromClient,
       });
     const czxids = paths.map((path) => this.tree.get(path)?.czxid ?? 0n);
     for (const path of paths) {

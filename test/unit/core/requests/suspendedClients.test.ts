@@ -21,7 +21,7 @@ function suspend({ server, clock }: LearnerHarness, contactAgeMs = 0): Suspended
 
 /** Opens a session with a timeout of 10 s and an ephemeral znode. */
 function openLockHolder(harness: LearnerHarness): CoreClient {
-  harness.server.leases.enable();
+  harness.server.leases.enable(true);
   const client = harness.openSession();
   harness.commit(client.sessionId, 0, createOp("/lock", true));
   client.callOk(OpCode.exists, { path: "/lock", watch: false });
@@ -40,7 +40,7 @@ function resume(harness: LearnerHarness, clients: SuspendedClients): ZooKeeperSe
   };
   clients.prepareResume();
   const next = new ZooKeeperServer(options, state, harness, harness.clock, () => 0.5, role);
-  next.leases.enable();
+  next.leases.enable(true);
   clients.resume(next);
   return next;
 }
@@ -71,7 +71,7 @@ describe("SuspendedClients", () => {
 
   it("keeps an old session whose first ephemeral znode is waiting for a lease", () => {
     const harness = new LearnerHarness({}, true);
-    harness.server.leases.enable();
+    harness.server.leases.enable(true);
     const client = harness.openSession();
     harness.clock.monotonicMs += 60_000;
     client.send(OpCode.create, { path: "/lock", data: null, acl, flags: 1 });

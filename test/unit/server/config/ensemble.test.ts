@@ -39,7 +39,7 @@ describe("ensemble-only settings", () => {
       "localSessionsEnabled=true\nzabra.leaderTimeoutMs=900",
     ];
     expect(texts.map((text) => load(3, text).config.ensemble?.leaderTimeoutMs)).to.deep.equal([
-      1800, 0, 0, 900,
+      3500, 0, 0, 900,
     ]);
   });
 

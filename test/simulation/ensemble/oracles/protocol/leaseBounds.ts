@@ -3,7 +3,13 @@ import { OpCode } from "../../../../../protocol/opcodes.ts";
 import { PacketType, TouchTable } from "../../../../../protocol/records/quorum.ts";
 import type { ZooKeeperServer } from "../../../../../src/core/requests/zooKeeperServer.ts";
 import type { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
+import type { Settings } from "../../settings.ts";
 import type { Member } from "./member.ts";
+
+/** See docs/design/ensemble.md#grace-period. */
+export function getGraceMs({ server }: Settings, loggedTimeoutMs: number): number {
+  return Math.max(0, server.maxGraceMs - 0.3 * loggedTimeoutMs);
+}
 
 /** A LEASE request, and the touch that its response confirms for each session. */
 interface Renewal {

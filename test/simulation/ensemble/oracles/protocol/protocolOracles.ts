@@ -134,6 +134,7 @@ export class ProtocolOracles {
       oracles.pendingChanges =
         server.role.kind === "leader" ? new PendingChangesOracle(member, server) : null;
       oracles.sessions.onServing(server);
+      this.sessions.onServing();
       return server;
     };
   }

@@ -11,6 +11,7 @@ import type { Cluster } from "../../cluster.ts";
 import type { History } from "../history.ts";
 import { toHex } from "../reporter.ts";
 import { writeOpCodes, type WriteRequest } from "../writeOracle.ts";
+import { getGraceMs } from "./leaseBounds.ts";
 import type { Member } from "./member.ts";
 
 /** The size of a ConnectResponse frame without the readOnly byte. A read-only rejection is shorter. */
@@ -44,12 +45,18 @@ export class SessionOracle {
   readonly #lastWriteZxidById = new Map<bigint, bigint>();
   /** For each leader's server, the learner connection or the member on which a session last resumed. */
   readonly #ownersByLeader = new WeakMap<object, Map<bigint, object>>();
+  readonly #lastResumeMsById = new Map<bigint, number>();
+  #lastRoleStartMs = -Infinity;
   /** The learner connection whose REQUEST a leader is handling. */
   #forwarder: { readonly handler: object; readonly sessionId: bigint } | null = null;
 
   constructor(cluster: Cluster, history: History) {
     this.#cluster = cluster;
     this.#history = history;
+  }
+
+  onServing(): void {
+    this.#lastRoleStartMs = this.#cluster.time.nowMs;
   }
 
   /** Observes a connection's first frame, which `deliver` passes to the server. */
@@ -62,6 +69,7 @@ export class SessionOracle {
     const request = decodeConnectRequest(frame);
     if (request === null) return deliver();
     const { sessionId, lastZxidSeen } = request;
+    this.#lastResumeMsById.set(sessionId, this.#cluster.time.nowMs);
     const isAhead = lastZxidSeen > (member.process.core?.lastProcessedZxid ?? lastZxidSeen);
     if (isAhead) member.recordCase("clients ahead of their server");
     const wasLive = this.#history.liveSessions.has(sessionId);
@@ -228,7 +236,11 @@ export class SessionOracle {
     if (!this.#history.liveSessions.has(sessionId)) return;
     const timeoutMs = this.#maxTimeoutMsById.get(sessionId) ?? settings.server.maxSessionTimeoutMs;
     // The last touch takes up to a tick to reach the leader, and the expiry is rounded up to the next tick.
-    const limitMs = (timeoutMs + 2 * settings.server.tickTimeMs) * 1.02 + maxCommitMs;
+    const onTimeMs = (timeoutMs + 2 * settings.server.tickTimeMs) * 1.02 + maxCommitMs;
+    // Only a lease from a member's former role, or from a member that the client has left, delays the expiry.
+    const graceMs = getGraceMs(settings, this.#timeoutMsById.get(sessionId) ?? 0) * 1.02;
+    const leaseMs = Math.max(this.#lastRoleStartMs, this.#lastResumeMsById.get(sessionId) ?? -Infinity);
+    const limitMs = onTimeMs + Math.max(0, leaseMs + graceMs - time.nowMs);
     time.schedule(limitMs, () => {
       reporter.recordCase("expiry deadlines checked");
       if (this.#history.liveSessions.has(sessionId))

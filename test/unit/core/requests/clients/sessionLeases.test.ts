@@ -34,7 +34,7 @@ function setUpLearner({ supportsLease = true, ownsZnode: hasEphemeralNode = true
   };
   const harness = new CoreHarness({ role: { kind: "learner", leader } });
   const leaseRequests: Touch[][] = [];
-  const renewer = new LeaseRenewer(harness.server, (type, _zxid, data) => {
+  const renewer = new LeaseRenewer(harness.server, false, (type, _zxid, data) => {
     if (type === PacketType.LEASE) leaseRequests.push(TouchTable.decode(data));
   });
   let zxid = 0n;

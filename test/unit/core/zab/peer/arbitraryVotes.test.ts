@@ -74,6 +74,7 @@ class FuzzedPeer {
       tickTimeMs: 500,
       observerDelayMs: this.#pick([0, 1000]),
       election: defaultEnsembleConfig,
+      maxGraceMs: 0,
     };
     const vote = { leader: 2n, zxid: ensembleZxid, peerEpoch: 1n, electionEpoch: 1n };
     this.#lastVote = { ...vote, state: PeerState.LOOKING, version: 2, config: config.text };

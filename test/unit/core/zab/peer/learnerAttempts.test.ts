@@ -21,6 +21,7 @@ function setUp({
   unlistedObserver = null as object | null,
   canTruncate = true,
   observerReconnectDelayMs = 0,
+  joinDelayMs = 0,
 } = {}) {
   const clock = { monotonicMs: 0 };
   const events: string[] = [];
@@ -43,7 +44,13 @@ function setUp({
     stub({
       options: { ...timeouts, sid, hasObserverMasters, maxJuteLength: 1 << 20 },
       config,
-      history: { data, canTruncate, needsSnapshot: false, lastLoggedZxid: data.lastZxid },
+      history: {
+        passwordSwitch: { getJoinDelayMs: () => joinDelayMs },
+        data,
+        canTruncate,
+        needsSnapshot: false,
+        lastLoggedZxid: data.lastZxid,
+      },
       io: {
         report: (_: string, message: string) => events.push(message),
         master: { dial: noop, flushToLeader: noop, disconnect: () => events.push("disconnect") },
@@ -144,6 +151,14 @@ describe("a learner's attempt", () => {
       (manager: LearnerManager) => manager.onElectionConnectionLost(2n),
     ])
       expect(countDialsAfter(event)).to.equal(usualCount);
+  });
+
+  it("waits for the grace of an earlier leader only if this server can vote", () => {
+    const observer = { sid: 9n, isParticipant: false };
+    const isWaiting = [{}, observer, { ...observer, proposed: "1,2,3,9" }].map(
+      (options) => setUp({ ...options, joinDelayMs: 7777 }).follow().nextDueMs === 7777,
+    );
+    expect(isWaiting).to.deep.equal([true, false, true]);
   });
 
   it("requires a snapshot if the log cannot be truncated", () => {

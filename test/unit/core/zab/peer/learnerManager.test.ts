@@ -35,6 +35,7 @@ function setUp() {
     },
     config: { isParticipant: true, committed: config, lastSeen: config },
     history: {
+      passwordSwitch: { getJoinDelayMs: () => 0 },
       lastLoggedZxid: 0n,
       applyDeferredTxns: () => undefined,
       data: { epochs: { accepted: 2, current: 1 }, lastZxid: 0n, corruption: null },

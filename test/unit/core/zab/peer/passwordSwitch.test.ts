@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import type { HistoryId } from "../../../../../protocol/records/election.ts";
 import type { SessionSecret } from "../../../../../protocol/records/extensions.ts";
 import { generateSessionPassword } from "../../../../../src/core/jvm/sessionPassword.ts";
 import { SessionPasswords } from "../../../../../src/core/requests/sessions/sessionPasswords.ts";
@@ -12,11 +13,15 @@ function createPasswords(secret: SessionSecret | null, isAllowed = true): Sessio
   return Object.assign(new SessionPasswords(isAllowed, nodeHashFunctions, key), { secret });
 }
 
+const announce = (secretVersion: number | undefined) =>
+  secretVersion === undefined ? {} : { secretVersion };
+
 /** Creates server 1 of the members 1, 2 and 9. */
 function createMember(version: number | null, isAllowed = true, isUnlisted = false) {
   const passwords = createPasswords(version === null ? null : { version, key }, isAllowed);
   const storedVersions: number[] = [];
   const messages: string[] = [];
+  const clock = { monotonicMs: 0, wallMs: 0 };
   const config = createConfig("1,2,9:observer");
   const passwordSwitch = new PasswordSwitch(
     { sessionPasswords: isUnlisted ? null : passwords, timeouts: new Map() },
@@ -25,8 +30,9 @@ function createMember(version: number | null, isAllowed = true, isUnlisted = fal
       disk: { writeSessionSecret: (secret: SessionSecret) => storedVersions.push(secret.version) },
       report: (level: string, message: string) => messages.push(`${level}: ${message}`),
     }),
+    clock,
   );
-  return { passwordSwitch, passwords, storedVersions, messages, config };
+  return { clock, passwordSwitch, passwords, storedVersions, messages, config };
 }
 
 describe("PasswordSwitch", () => {
@@ -79,7 +85,8 @@ describe("PasswordSwitch", () => {
   for (const [title, version, announcements, stored, message] of decisions)
     it(title, () => {
       const { passwordSwitch, storedVersions, messages } = createMember(version);
-      for (const [sid, announced] of announcements) passwordSwitch.onNotification(sid, announced, true);
+      for (const [sid, announced] of announcements)
+        passwordSwitch.onNotification(sid, announce(announced), true);
       expect([passwordSwitch.decide(1n), passwordSwitch.decide(1n)]).to.deep.equal([
         stored.length > 0,
         false,
@@ -117,13 +124,13 @@ describe("PasswordSwitch", () => {
 
   it("ignores the version of another history", () => {
     const { passwordSwitch } = createMember(1);
-    passwordSwitch.onNotification(2n, 8, false);
+    passwordSwitch.onNotification(2n, announce(8), false);
     expect(passwordSwitch.decide(1n)).to.equal(false);
   });
 
   it("forgets only an unlisted server with its connection", () => {
     const { passwordSwitch, config, storedVersions } = createMember(0);
-    for (const sid of [2n, 9n, 7n]) passwordSwitch.onNotification(sid, sid === 7n ? no : 0, true);
+    for (const sid of [2n, 9n, 7n]) passwordSwitch.onNotification(sid, announce(sid === 7n ? no : 0), true);
     for (const sid of [2n, 7n]) passwordSwitch.onConnectionLost(sid);
     passwordSwitch.decide(1n);
     Object.assign(config, { servers: createConfig("1,2,7").servers });
@@ -204,5 +211,32 @@ describe("SessionPasswords", () => {
 
   it("marks no session without a key", () => {
     expect(createPasswords({ version: 1, key: null }).markSessionId(plainId)).to.equal(plainId);
+  });
+
+  describe("after another server's election", () => {
+    const history = stub<HistoryId>();
+
+    it("waits for the rest of the grace, but only for a leader that announces nothing", () => {
+      const { passwordSwitch, clock, messages } = createMember(1);
+      const getDelayMs = (notification: object): number => {
+        passwordSwitch.onNotification(2n, notification, true);
+        return passwordSwitch.getJoinDelayMs(2n, 9000);
+      };
+      expect([{ secretVersion: 1 }, { history }].map(getDelayMs)).to.deep.equal([0, 0]);
+      expect(getDelayMs({})).to.equal(9000);
+      expect(getDelayMs({ history })).to.equal(0);
+      clock.monotonicMs = 8000;
+      expect(getDelayMs({})).to.equal(1000);
+      clock.monotonicMs = 9000;
+      expect(getDelayMs({})).to.equal(0);
+      expect(messages.filter((message) => message.includes("before joining"))).to.have.length(2);
+    });
+
+    it("does not wait if secret passwords have stayed off, whatever else has changed", () => {
+      const { passwordSwitch } = createMember(0);
+      passwordSwitch.adopt({ version: 2, key });
+      passwordSwitch.onNotification(2n, {}, true);
+      expect(passwordSwitch.getJoinDelayMs(2n, 9000)).to.equal(0);
+    });
   });
 });

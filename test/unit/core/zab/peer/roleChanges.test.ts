@@ -25,7 +25,6 @@ class TestPeer {
     stopped: false,
     expiry: {
       onElected: (remainingMs: number) => remainingMs > 0 && this.events.push("extend"),
-      onFormerEpochEnd: this.record("restart"),
     },
     writePath: { close: noop, getOutstanding: () => [] },
     asLearner: { revalidator: {} },
@@ -97,6 +96,7 @@ class TestPeer {
       maxJuteLength: 1024,
       maxOutboundBytes: 1 << 20,
       election: defaultEnsembleConfig,
+      maxGraceMs: 0,
     };
     this.peer = new QuorumPeer(stub({ ...defaults, ...options }), this.data, stub(io), this.clock, () => 0);
     this.peer.start();
@@ -361,19 +361,17 @@ describe("a peer whose voter follows another leader", () => {
 });
 
 describe("a peer that starts serving", () => {
-  it("extends the sessions after an early election only as a leader, until the others have joined or stopped", () => {
+  it("extends the sessions after an early election only as a leader", () => {
     const follower = new TestPeer().receive(2n, { version: VoteVersion.preVoteRequest }).follow();
     follower.peer.onEstablished(stub({ kind: "learner" }), 1);
     follower.peer.onLearnerServing();
     expect(follower.events).to.deep.equal(["follower"]);
 
-    const { peer, events } = new TestPeer()
+    const { events } = new TestPeer()
       .receive(2n, { version: VoteVersion.preVoteRequest })
       .lead()
       .establishLeader();
-    override(peer.leader?.learners, { get: () => ({ isServing: true }) });
-    peer.onLearnerServing();
-    expect(events).to.deep.equal(["leader", "extend", "restart"]);
+    expect(events).to.deep.equal(["leader", "extend"]);
   });
 
   it("accepts observers only as a follower", () => {

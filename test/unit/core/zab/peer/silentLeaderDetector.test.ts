@@ -189,39 +189,12 @@ describe("SilentLeaderDetector", () => {
     expect(events).to.deep.equal(["check"]);
   });
 
-  describe("on a new leader", () => {
-    /** Server 1 has received a pre-vote in `state`, and now leads. */
-    function lead(state: PeerState = PeerState.LOOKING) {
-      const fixture = setUp();
-      fixture.election.state = state;
-      fixture.receive(2n);
-      const calls: string[] = [];
-      const server = { expiry: { onFormerEpochEnd: () => calls.push("withdraw") } };
-      const withdraw = (servingSids: bigint[], leaderServer: object | null = server): string[] => {
-        const learners = new Map(servingSids.map((sid) => [sid, { isServing: true }]));
-        fixture.detector.withdrawExtensionIfPossible(stub({ learners, server: leaderServer }));
-        return calls.splice(0);
-      };
-      return { ...fixture, calls, server, withdraw };
+  it("knows that the former epoch continues only if the election was early", () => {
+    for (const state of [PeerState.LOOKING, PeerState.FOLLOWING]) {
+      const { detector, election, receive } = setUp();
+      election.state = state;
+      receive(2n);
+      expect(detector.formerEpochRemainingMs > 0).to.equal(state === PeerState.LOOKING);
     }
-
-    it("extends the sessions only if the election was early", () => {
-      for (const state of [PeerState.LOOKING, PeerState.FOLLOWING]) {
-        expect(lead(state).detector.formerEpochRemainingMs > 0).to.equal(state === PeerState.LOOKING);
-      }
-    });
-
-    it("withdraws the extension of the sessions that have not resumed, once all members serve", () => {
-      const { withdraw } = lead();
-      expect([withdraw([2n, 3n], null), withdraw([2n])]).to.deep.equal([[], []]);
-      expect([withdraw([2n, 3n]), withdraw([2n, 3n])]).to.deep.equal([["withdraw"], []]);
-    });
-
-    it("does not remember the lost connection of an unknown server", () => {
-      const { detector, config, withdraw } = lead();
-      detector.onConnectionLost(4n);
-      config.committed = createConfig("1,2,3,4");
-      expect(withdraw([2n, 3n])).to.deep.equal([]);
-    });
   });
 });
