@@ -1,7 +1,7 @@
 // DIFFERS: ZooKeeper's scripts continue after an options file that is unreadable or fails, so the server
 // starts without the file's security options.
 import { existsSync, lstatSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { basename, dirname, join, resolve, sep } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { splitShellArgs } from "../../node/shellQuote.ts";
 import { isPresent, readTextFile } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
@@ -10,13 +10,8 @@ import type { ConfigInput } from "./defaultsAndOverrides.ts";
 import { isRequiredOption } from "./securityValues.ts";
 import { ConfigNotices, type Environment, type Settings } from "./settingsStore.ts";
 import { findSettingSpec, isServerProperty } from "./settingsTable.ts";
-import {
-  findShellUser,
-  runShellFiles,
-  type ShellCommand,
-  type ShellFile,
-  type ShellResult,
-} from "./shellEvaluation.ts";
+import { findShellUser, runShellFiles, type ShellFile, type ShellResult } from "./shellEvaluation.ts";
+import { checkShellFailures, isClientVariable, readCode, type ShellRun } from "./shellFailures.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
 
 /** Files next to zoo.cfg that zkEnv.sh sources, in this order. */
@@ -40,11 +35,9 @@ interface OptionsFile extends ShellFile {
   readonly text: string;
 }
 
-interface FileResult extends ShellResult {
-  /** Describes the user who ran the file, for messages. */
-  readonly userName: string;
-  /** The environment in which the file ran. */
-  readonly env: Environment;
+interface DirectoryRun extends ShellRun {
+  /** False if a script has put the variables into the environment. */
+  readonly isApplied: boolean;
 }
 
 interface RunOptions {
@@ -73,9 +66,9 @@ export function readOptionsFiles(
     notices.warn(error.reason, error.advice);
   };
   const sourcedDirectory = env["ZABRA_ENV_FILES"];
-  const results: FileResult[] = [];
-  const appliedResults: FileResult[] = [];
-  const foregroundResults: FileResult[] = [];
+  const results: ShellResult[] = [];
+  const appliedResults: ShellResult[] = [];
+  const foregroundResults: ShellResult[] = [];
   if (file !== undefined && !(isReadOnly && sourcedDirectory !== undefined))
     try {
       // The options that are already in the environment are collected separately.
@@ -83,33 +76,36 @@ export function readOptionsFiles(
       const options = { configFile: file, env: shellEnv, optionVariables, notices };
       // zkServer.sh can be given a zoo.cfg in another directory, whose options it does not apply.
       const directories = [dirname(file), sourcedDirectory ?? dirname(file)].map(resolveDirectory);
-      const run = (subcommand: RunOptions["subcommand"]): ReturnType<typeof runDirectory>[] =>
-        [...new Set(directories)].map((directory) =>
-          runDirectory(directory, sourcedDirectory !== undefined && directory === directories[1], {
-            ...options,
-            subcommand,
-          }),
+      const run = (subcommand: RunOptions["subcommand"]): DirectoryRun[] =>
+        [...new Set(directories)].flatMap(
+          (directory) =>
+            runDirectory(directory, sourcedDirectory !== undefined && directory === directories[1], {
+              ...options,
+              subcommand,
+            }) ?? [],
         );
-      for (const directoryRun of run(isMonitoring ? "status" : "start")) {
+      const runs = run(isMonitoring ? "status" : "start");
+      for (const directoryRun of runs) {
         results.push(...directoryRun.results);
         if (directoryRun.isApplied) appliedResults.push(...directoryRun.results);
       }
-      checkCommands(results, optionVariables, notices);
+      for (const directoryRun of runs) checkShellFailures(directoryRun, notices);
       // The files must secure the server with either start command of zkServer.sh.
       if (
         !isMonitoring &&
         results.some(({ commands }) => commands.some(({ text }) => /\$\{?[1@*]/.test(text)))
-      ) {
-        foregroundResults.push(...run("start-foreground").flatMap((directoryRun) => directoryRun.results));
-        checkCommands(foregroundResults, optionVariables, new ConfigNotices());
-      }
+      )
+        for (const directoryRun of run("start-foreground")) {
+          foregroundResults.push(...directoryRun.results);
+          checkShellFailures(directoryRun, new ConfigNotices());
+        }
     } catch (error) {
       report(error);
     }
   const findAssignment = (name: string): string => findAssignmentIn(results, name);
   return {
-    appliedVariables: omitOverwrittenOptions(appliedResults.map(getVariables)),
-    variables: Object.fromEntries(results.flatMap((result) => [...getVariables(result)])),
+    appliedVariables: omitOverwrittenOptions(appliedResults.map(({ variables }) => variables)),
+    variables: Object.fromEntries(results.flatMap((result) => [...result.variables])),
     findOrigin: (arg) => findOptionOrigin(results, arg),
     findAssignment,
     checkApplied: (settings) => {
@@ -147,12 +143,8 @@ function toRealPath(path: string): string {
   return existsSync(path) ? realpathSync(path) : resolve(path);
 }
 
-function getVariables({ variables }: ShellResult): ReadonlyMap<string, string> {
-  return variables ?? new Map();
-}
-
 /**
- * Runs the files of one directory with the variables that zkEnv.sh defines.
+ * Runs the files of one directory with the variables that zkEnv.sh defines. Returns null if it has none.
  *
  * @param isSourced True if a script has already run these files as the current user.
  */
@@ -160,12 +152,12 @@ function runDirectory(
   directory: string,
   isSourced: boolean,
   { configFile, env, subcommand, optionVariables, notices }: RunOptions,
-): { readonly results: FileResult[]; readonly isApplied: boolean } {
+): DirectoryRun | null {
   let files = optionsFileNames
     .map((name) => resolve(directory, name))
     .filter(isPresent)
     .flatMap((path) => readShellFile(path, configFile) ?? []);
-  if (files.length === 0) return { results: [], isApplied: false };
+  if (files.length === 0) return null;
   // A script cannot read a file that needs conversion, so the server applies the options itself.
   const isApplied =
     env["ZABRA_ENV_FILES"] === undefined ||
@@ -205,7 +197,8 @@ function runDirectory(
   const results = runShellFiles(files, { env: shellEnv, args, user });
   const userName =
     user === undefined ? "the server's user" : `the owner (uid ${user.uid}), as whom the file runs,`;
-  return { results: results.map((result) => ({ ...result, userName, env: shellEnv })), isApplied };
+  const values = { ...shellEnv, ...Object.fromEntries(results.flatMap(({ variables }) => [...variables])) };
+  return { results, values, optionVariables, userName, isApplied };
 }
 
 /** Returns the users, except root and the current user, who control what the files run. */
@@ -271,248 +264,14 @@ function checkOwner(path: string, configFile: string): void {
     );
 }
 
-/** Matches a syntax error of Bash, and captures its file and line. */
-const SYNTAX_ERROR = /^(.*?): (?:[\w ]+: )?line (\d+): (?:syntax error|unexpected EOF|warning: here-doc)/m;
-/** Matches the error messages that can be displayed. The rest of the output may contain a password. */
-const SAFE_MESSAGE =
-  /no such file(?: or directory)?|permission denied|is a directory|(?:command )?not found|not a valid identifier|unbound variable|bad substitution|syntax error/i;
-/** Matches a command that sources a file or evaluates text, and captures its argument. */
-const SOURCE_COMMAND =
-  /(?:^|[;&|{)]|\b(?:then|else|do) )[ \t]*(?:\w+=\S* )*(?:\.|source|eval) +([^\s;&|]+)/gm;
-const ASSIGNMENT = /^(?:(?:export|local|readonly|declare)(?: -\w+)* )?(\w+)\+?=/;
-const SERVER_OPTION = /(?<![\w-])-D(?:zookeeper\.(?!log\.|root\.logger)|java\.security\.(?!egd)|jute\.)/;
-
-/** What the options files did, for deciding whether a failure has lost an option. */
-interface Outcome {
-  readonly commands: readonly ShellCommand[];
-  readonly optionVariables: readonly string[];
-  readonly values: Environment;
-  /** The options that reached a variable that the server reads. */
-  readonly appliedOptions: readonly string[];
-}
-
-/**
- * Throws if a failure affects code that has a ZooKeeper option that was not applied, or that takes options
- * from an unreadable file. Warns about every other failure.
- */
-function checkCommands(
-  results: readonly FileResult[],
-  optionVariables: readonly string[],
-  notices: ConfigNotices,
-): void {
-  const variables = results.flatMap((result) => [...getVariables(result)]);
-  const outcome: Outcome = {
-    commands: results.flatMap(({ commands }) => commands),
-    optionVariables,
-    values: { ...results.at(0)?.env, ...Object.fromEntries(variables) },
-    appliedOptions: variables.flatMap(([name, value]) =>
-      optionVariables.includes(name) ? splitShellArgs(value) : [],
-    ),
-  };
-  const report = (reason: string, loss: string | undefined, advice: string): void => {
-    if (loss !== undefined) throw new ZabraError(`${reason}, so ${loss} would be lost`, advice);
-    notices.warn(reason, advice);
-  };
-  for (const result of results) {
-    const { path, commands, userName } = result;
-    const ownFiles = optionsFileNames.map((name) => join(dirname(path), name));
-    // A failure that ends a file, or whose command is unknown, can affect all of the code.
-    const findAnyLoss = (file = path): string | undefined =>
-      findUnappliedOption([...new Set([file, ...commands.map(getFile)])].map(readCode).join("\n"), outcome) ??
-      findSkippedOption(ownFiles.map(readCode).join("\n"), outcome);
-    for (const command of commands) {
-      const { origin, text, stderr, unreadableFile } = command;
-      const [, file, line] = SYNTAX_ERROR.exec(stderr) ?? [];
-      if (file !== undefined && isPresent(file)) {
-        const advice = `correct the line; for details, run: bash -n ${file}`;
-        report(`${file} line ${line}: syntax error`, findAnyLoss(file), advice);
-        continue;
-      }
-      if ((stderr.trim() === "" && unreadableFile === undefined) || /^(echo|printf) [^`(]*$/.test(text))
-        continue;
-      const message = SAFE_MESSAGE.exec(stderr)?.[0].toLowerCase();
-      const hasFailed = message !== undefined || unreadableFile !== undefined;
-      const dependents = findDependentCommands(command, outcome);
-      const code = dependents.map((dependent) => dependent.text).join("\n");
-      const blocks = hasFailed ? dependents.map(readConditionalBlock).join("\n") : "";
-      const isOptional = isOptionalFile(command, ownFiles);
-      const readsOptions =
-        (unreadableFile !== undefined || message === "permission denied" || message === "is a directory") &&
-        !isOptional &&
-        (`${code}\n${blocks}`.search(SOURCE_COMMAND) !== -1 ||
-          (text === "" && stderr.includes(" .: ")) ||
-          hasComputedOptions(code, /[$`]/, outcome));
-      // Only an assignment shows where the content of a file would have gone. The error of a loop's own
-      // redirection or substitution is recorded with the previous command.
-      const hasFailedRead =
-        message === "permission denied" &&
-        !(ASSIGNMENT.test(text) && /\$\(|`/.test(text)) &&
-        (text === "" || unreadableFile !== undefined || isInputFile(stderr, [path, getFile(command)]));
-      // `findUnappliedOption` checks the values of the options that the code names.
-      const unnamedOptions = code.replace(/-D\w[\w.]*=(?:\$\([^)]*\)|`[^`]*`|[^\s`"])*/g, "");
-      const computesOptions =
-        message === "command not found" &&
-        (code.search(SOURCE_COMMAND) !== -1 || hasComputedOptions(unnamedOptions, /[$`]/, outcome));
-      const loss = computesOptions
-        ? "the options that it supplies"
-        : readsOptions || hasFailedRead
-          ? "the options in that file"
-          : text === "" && hasFailed
-            ? findAnyLoss()
-            : (findUnappliedOption(code, outcome) ??
-              (isOptional ? findUnappliedOption : findSkippedOption)(blocks, outcome));
-      if (loss === undefined && message === undefined && !isOptional) continue;
-      // sh does not report commands, so its messages provide the line.
-      const shLine = text === "" ? /: (?:line )?(\d+): /.exec(stderr)?.[1] : undefined;
-      const location = shLine === undefined ? origin : `${origin} line ${shLine}`;
-      const otherFailure = hasFailed ? "names a file that cannot be read" : "printed an error";
-      report(
-        `${location}: this command ${message === undefined ? otherFailure : `failed (${message})`}`,
-        loss,
-        /^(export )?\w*JVMFLAGS\b[^`(]*$/.test(text)
-          ? 'correct the line; an assignment has the form SERVER_JVMFLAGS="-Da=1 -Db=2"'
-          : `correct or remove the line, and let ${userName} read the files that it names`,
-      );
-    }
-    if (!result.isFinished)
-      report(
-        `${commands.findLast(({ text }) => text !== "")?.origin ?? path}: the shell exited or timed out here`,
-        result.variables === null ? "the file's options" : findAnyLoss(),
-        "correct the line, so that the shell reaches the end of the file",
-      );
-  }
-}
-
-/** Returns true if one of the scripts redirects input from the file that an error message names. */
-function isInputFile(stderr: string, scripts: readonly string[]): boolean {
-  const name = basename(/: ([^:\n]+): Permission denied/.exec(stderr)?.[1] ?? "");
-  const targets = scripts.flatMap((script) => readCode(script).match(/(?<![<\d])< *[^\s<(;]+/g) ?? []);
-  return name !== "" && targets.some((target) => target.includes(name) || /\$\{?\w+\}?"?$/.test(target));
-}
-
-function getFile({ origin }: ShellCommand): string {
-  return origin.replace(/ line \d+$/, "");
-}
-
-/**
- * Returns true if a command tests with `-r` for an unreadable file that is not part of the server's
- * configuration, as /etc/profile does for each of its scripts.
- */
-function isOptionalFile(command: ShellCommand, ownFiles: readonly string[]): boolean {
-  if (command.unreadableFile === undefined || !/^(\[+|test) .*-r /.test(command.text)) return false;
-  const directory = toRealPath(dirname(command.unreadableFile));
-  const configDirectory = toRealPath(dirname(ownFiles[0]));
-  const isOwnSubdirectory =
-    ownFiles.includes(getFile(command)) && directory.startsWith(configDirectory + sep);
-  return directory !== configDirectory && !isOwnSubdirectory;
-}
-
-/** Returns the name of a ZooKeeper option in the code that was not applied or has no value. */
-function findUnappliedOption(
-  code: string,
-  { optionVariables, values, appliedOptions }: Outcome,
-): string | undefined {
-  const expandedCode = omitClientOptions(code).replace(/\$\{?(\w+)/g, (_, name: string) =>
-    optionVariables.includes(name) ? " " : ` ${values[name] ?? ""} `,
-  );
-  // Only the part of an option before the first quote or substitution is known.
-  return expandedCode
-    .match(new RegExp(`${SERVER_OPTION.source}[\\w.=/:,@*+-]*`, "g"))
-    ?.find(
-      (prefix) => !appliedOptions.some((option) => option.startsWith(prefix) && !/^[^=]*=$/.test(option)),
-    )
-    ?.split("=")[0];
-}
-
-/** Like {@link findUnappliedOption}, but includes the options that commands that did not run would load. */
-function findSkippedOption(code: string, outcome: Outcome): string | undefined {
-  const skippedCode = outcome.commands.reduce((rest, { text }) => rest.replace(text, ""), code);
-  const paths = [...skippedCode.matchAll(SOURCE_COMMAND)].map(([, arg]) =>
-    arg.replace(/\$\{?(\w+)\}?|["']/g, (match, name?: string) =>
-      name === undefined ? "" : (outcome.values[name] ?? match),
-    ),
-  );
-  const isUnknown = (path: string): boolean =>
-    /[$`]/.test(path) || (isPresent(path) && readCode(path) === "");
-  return (
-    findUnappliedOption([code, ...paths.map(readCode)].join("\n"), outcome) ??
-    (paths.some(isUnknown) || hasComputedOptions(skippedCode, /\$\(|`/, outcome)
-      ? "the options that a skipped command loads"
-      : undefined)
-  );
-}
-
-/** Returns true if the code assigns server options that come from an expansion of the given kind. */
-function hasComputedOptions(code: string, expansion: RegExp, { optionVariables }: Outcome): boolean {
-  const names = `(?:${optionVariables.join("|")})`;
-  const relevantCode = omitJvmOptions(code).replace(new RegExp(`\\$\\{?${names}\\b`, "g"), "");
-  return new RegExp(`\\b${names}\\+?=.*(?:${expansion.source})`).test(relevantCode);
-}
-
-function omitClientOptions(code: string): string {
-  return code.replace(/\b\w+\+?=(?:"[^"]*"|'[^']*'|[^\s;"'])*/g, (assignment) =>
-    isClientVariable(assignment) ? "" : assignment,
-  );
-}
-
-/** Returns a command and the later commands that use its result through variables or `$?`. */
-function findDependentCommands(
-  command: ShellCommand,
-  { commands: allCommands, optionVariables }: Outcome,
-): ShellCommand[] {
-  const dependents = [command];
-  for (let index = allCommands.indexOf(command) + 1; index < allCommands.length; index++) {
-    const { text } = allCommands[index];
-    const names = dependents
-      .flatMap((dependent) => ASSIGNMENT.exec(dependent.text)?.[1] ?? [])
-      .filter((name) => !optionVariables.includes(name));
-    const usesStatus = text.includes("$?") && dependents.at(-1) === allCommands[index - 1];
-    if (usesStatus || names.some((name) => hasReference(omitJvmOptions(text), name)))
-      dependents.push(allCommands[index]);
-  }
-  return dependents;
-}
-
-/** Returns the code that runs depending on a command's status, or "" if the command is not a condition. */
-function readConditionalBlock({ origin }: ShellCommand): string {
-  const [, path, line] = /^(.*) line (\d+)$/s.exec(origin) ?? [];
-  if (path === undefined) return "";
-  const lines = readCode(path)
-    .split("\n")
-    .slice(Number(line) - 1);
-  const count = (text: string, keywords: string): number =>
-    text.match(new RegExp(`(?:^|[;&|]|then |else |do )\\s*(?:${keywords})(?![^\\s;])`, "g"))?.length ?? 0;
-  let depth = count(lines[0] ?? "", "elif");
-  const end = lines.findIndex((text, index) => {
-    depth += count(text, "if|case|while|until|for|[{]") - count(text, "fi|esac|done|[}]");
-    // A condition can continue on the next line, and `then` shows that it started on an earlier line.
-    if (depth === 0 && count(text, "then") > count(text, "fi")) depth = 1;
-    return depth <= 0 && !/(\\|&&|\|)\s*$/.test(text) && count(lines[index + 1] ?? "", "then") === 0;
-  });
-  const block = lines.slice(0, end === -1 ? undefined : end + 1).join("\n");
-  if (!/&&|\|\||\b(then|case|do)\b/.test(block)) return "";
-  return /\breturn\b/.test(block) ? lines.join("\n") : block;
-}
-
-/** Removes the options that cannot affect security, such as `-Xloggc:$(hostname).log`, from a command. */
-function omitJvmOptions(text: string): string {
-  return text.replace(/(?<![\w-])-(?:X|D|javaagent:)(?:\$\([^)]*\)|`[^`]*`|[^\s`])*/g, (option) =>
-    SERVER_OPTION.test(option) || /^-(D[$`]|XX:VMOptionsFile)/.test(option) ? option : "",
-  );
-}
-
-function hasReference(text: string, name: string): boolean {
-  return new RegExp(`\\$\\{?${name}\\b`).test(text);
-}
-
 function findAssignmentIn(results: readonly ShellResult[], name: string): string {
-  const result = results.findLast((candidate) => getVariables(candidate).has(name));
+  const result = results.findLast((candidate) => candidate.variables.has(name));
   const pattern = new RegExp(`(?<![\\w$])${name}[+:]?=`);
   return result?.commands.findLast(({ text }) => pattern.test(text))?.origin ?? result?.path ?? name;
 }
 
 function findOptionOrigin(results: readonly ShellResult[], arg: string): string | undefined {
-  const variables = results.flatMap((result) => [...getVariables(result)]);
+  const variables = results.flatMap((result) => [...result.variables]);
   const variable = variables.find(([name, value]) => !isClientVariable(name) && value.includes(arg));
   if (variable === undefined) return undefined;
   const commands = results.flatMap((result) => result.commands).filter(({ text }) => !isClientVariable(text));
@@ -521,11 +280,6 @@ function findOptionOrigin(results: readonly ShellResult[], arg: string): string 
     commands.findLast(({ text }) => text.includes(arg)) ??
     commands.findLast(({ text }) => text.includes(prefix));
   return command?.origin ?? findAssignmentIn(results, variable[0]);
-}
-
-/** Returns true for the name of a variable that is meant for clients, or for an assignment to it. */
-function isClientVariable(text: string): boolean {
-  return /^(export )?(\w*_)?(ZK)?(CLIENT|CLI)(_|=|$)/i.test(text);
 }
 
 /**
@@ -537,10 +291,10 @@ function findLostOption(
   optionVariables: readonly string[],
   settings: Settings,
 ): ZabraError | null {
-  const variables = results.flatMap((result) => [...getVariables(result)]);
-  const paths = results.flatMap(({ commands }) => commands.map(getFile));
+  const variables = results.flatMap((result) => [...result.variables]);
+  const paths = results.flatMap(({ commands }) => commands.map(({ file }) => file));
   const isReferenced = (name: string): boolean =>
-    [...new Set(paths)].some((path) => hasReference(readCode(path), name));
+    [...new Set(paths)].some((path) => new RegExp(`\\$\\{?${name}\\b`).test(readCode(path)));
   for (const [name, value] of variables) {
     const isRead = optionVariables.includes(name);
     const arg = splitShellArgs(value).find((candidate) => isMissingSecurityOption(candidate, settings));
@@ -585,13 +339,4 @@ function isSecurityOption(arg: string): boolean {
     spec?.support === "supported" &&
     (isSecuritySetting(property) || spec.type === "host")
   );
-}
-
-/** Returns a script's text without comment lines. */
-function readCode(path: string): string {
-  try {
-    return readTextFile(path).replace(/^[ \t]*#.*/gm, "");
-  } catch {
-    return "";
-  }
 }

@@ -1,6 +1,7 @@
 // Runs options files such as java.env in a shell, as ZooKeeper's zkEnv.sh does, and records what they did.
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { resolve } from "node:path";
 import { quoteShellArg, splitShellArgs } from "../../node/shellQuote.ts";
 import { bytesPerMebibyte } from "../../util/byteSizes.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
@@ -32,12 +33,18 @@ export interface ShellOptions {
 
 /** A command that the shell ran. Only Bash reports commands. With sh, the whole file counts as one. */
 export interface ShellCommand {
-  /** The file and line, such as "conf/java.env line 3". The file may be one that an options file sources. */
+  /** An options file, or a file that it sources. */
+  readonly file: string;
+  /** The file and line, such as "conf/java.env line 3". */
   readonly origin: string;
   /** The command before expansion. May contain secrets. */
   readonly text: string;
   /** What the command wrote to standard error. May contain secrets. */
   readonly stderr: string;
+  /** Whether the command failed where `set -e` would exit, that is, outside a condition. */
+  readonly hasFailed: boolean;
+  /** The files that the command executed in a child process. Requires Bash 4.1 or later. */
+  readonly scripts: readonly string[];
   /** An argument that is an unreadable file or a dangling link. Requires Bash 4.1 or later. */
   readonly unreadableFile: string | undefined;
 }
@@ -45,8 +52,8 @@ export interface ShellCommand {
 export interface ShellResult {
   readonly path: string;
   readonly commands: readonly ShellCommand[];
-  /** The variables that the file changed, or null if the shell timed out or did not report them. */
-  readonly variables: ReadonlyMap<string, string> | null;
+  /** The variables that the file changed. */
+  readonly variables: ReadonlyMap<string, string>;
   /** False if the shell exited before the end of the file. */
   readonly isFinished: boolean;
 }
@@ -61,7 +68,10 @@ const convertedPath = "/dev/fd/8";
  */
 const debugTrap =
   '{ set +xv; } 2>/dev/null; [ "$BASH_SUBSHELL" != 0 ] || ' +
-  'zabra_record command "${BASH_SOURCE-}" "$LINENO" "$BASH_COMMAND"; [ -z "${BASH_XTRACEFD-}" ] || set -x';
+  'zabra_record command "${BASH_SOURCE-}" "$LINENO" "$PWD" "$BASH_COMMAND"; [ -z "${BASH_XTRACEFD-}" ] || set -x';
+/** Adds the failing file to the last record. The redirections discard the debug trap's records of this trap. */
+const errorTrap =
+  '{ [ "$BASH_SUBSHELL" != 0 ] || printf "\\0%s\\0" "${BASH_SOURCE-}" >&5; } 5>&7 7>/dev/null 6>/dev/null';
 /** Reads paths and prints those that cannot be read, unless they are known not to exist. */
 const printUnreadablePaths = `while IFS= read -r path; do
   p=$path; case $p in /*) ;; *) p=$PWD/$p ;; esac
@@ -108,8 +118,8 @@ export function runShellFiles(
     const args = [...(shell.endsWith("bash") ? ["--norc"] : []), "-c", 'eval "$(command -p cat)"'];
     const { error, stdout, stderr } = spawnSync(shell, [...args, ...scriptArgs], options);
     if (stderr) {
-      const traces = stdout.toString().split(marker).slice(1);
-      return parseOutput(stderr.toString(), files, marker, findUnreadableFiles(traces, user));
+      const traces = stdout.toString().split(marker).slice(1).map(parseTrace);
+      return parseOutput(stderr.toString(), files, marker, traces, findUnreadableFiles(traces, user));
     }
     if (getErrorCode(error) !== "ENOENT" && getErrorCode(error) !== "EACCES")
       throw new ZabraError(
@@ -123,17 +133,32 @@ export function runShellFiles(
   );
 }
 
+/** The expanded words of a command, and of the commands in its substitutions. */
+type Trace = readonly (readonly string[])[];
+
+function parseTrace(text: string): Trace {
+  return text
+    .split("\n")
+    .filter((line) => /^\++ (?!set |echo |printf |export )/.test(line))
+    .map((line) => splitShellArgs(line).slice(1));
+}
+
+/** Returns the programs that a trace names by path, and the scripts that it passes to a shell. */
+function findScripts(trace: Trace, directory: string): string[] {
+  return trace.flatMap(([program = "", ...args]) => {
+    const isShell = /(^|\/)(ba|da)?sh$/.test(program);
+    const paths = isShell ? args : /^[^=]*\//.test(program) ? [program] : [];
+    return paths.map((path) => resolve(directory, path));
+  });
+}
+
 /**
  * Returns for each trace the unreadable file that its commands name. The error output is not enough,
  * because `2>/dev/null` and `[ -r file ]` hide the error.
  */
-function findUnreadableFiles(traces: readonly string[], user: ShellUser | undefined): (string | undefined)[] {
+function findUnreadableFiles(traces: readonly Trace[], user: ShellUser | undefined): (string | undefined)[] {
   const pathsByTrace = traces.map((trace) =>
-    trace
-      .split("\n")
-      .filter((line) => /^\++ (?!set |echo |printf |export )/.test(line))
-      .flatMap((line) => splitShellArgs(line).slice(2))
-      .filter((arg) => /^[^-][^=]*$/.test(arg)),
+    trace.flatMap((words) => words.slice(1)).filter((arg) => /^[^-][^=]*$/.test(arg)),
   );
   const paths = new Set(pathsByTrace.flat().filter((arg) => /[./]/.test(arg)));
   if (paths.size === 0 || process.platform === "win32") return [];
@@ -162,7 +187,7 @@ function buildScript(files: readonly ShellFile[], marker: string): string {
       : `if [ -r ${quotedPath} ]; then . ${quotedPath}; else ${sourceText(fallbackText)}\nfi`;
   });
   const printVariables = "zabra_variables";
-  const stopTracing = 'set +euv; [ -z "$BASH_VERSION" ] || trap - DEBUG; set +x';
+  const stopTracing = 'set +euv; [ -z "$BASH_VERSION" ] || trap - DEBUG ERR; set +x';
   const stopJobs = 'trap "" TERM; kill -TERM -$$ 2>/dev/null';
   return [
     "exec 7>&2 6>&1 >/dev/null </dev/null",
@@ -186,7 +211,7 @@ function buildScript(files: readonly ShellFile[], marker: string): string {
       ...Object.entries(files[index].defaults ?? {}).map(
         ([name, value]) => `[ -n "$${name}" ] || ${name}=${quoteShellArg(value)}`,
       ),
-      `set -a; [ -z "$BASH_VERSION" ] || { set -T; trap '${debugTrap}' DEBUG; }`,
+      `set -a; [ -z "$BASH_VERSION" ] || { set -ET; trap '${errorTrap}' ERR; trap '${debugTrap}' DEBUG; }`,
       command,
       stopTracing,
       `${printVariables} end`,
@@ -199,6 +224,7 @@ function parseOutput(
   output: string,
   files: readonly ShellFile[],
   marker: string,
+  traces: readonly Trace[],
   unreadableFiles: readonly (string | undefined)[],
 ): ShellResult[] {
   const results: ShellResult[] = [];
@@ -210,15 +236,22 @@ function parseOutput(
     const { path } = files[Math.min(results.length, files.length - 1)];
     if (kind === "variable") variables.set(fields[0], fields[1]);
     else if (kind === "command") {
-      const [file, line, text = "", stderr = ""] = fields;
-      const isOwnCommand = file === "";
-      const origin = isOwnCommand ? path : `${file === convertedPath ? path : file} line ${line}`;
-      commands.push({
-        origin,
-        text: isOwnCommand ? "" : text,
-        stderr: stderr.replaceAll(convertedPath, path),
-        unreadableFile: isOwnCommand ? undefined : unreadableFiles.at(index),
-      });
+      const [source, line, directory = "", text = "", ...output] = fields;
+      const stderr = output.filter((_, field) => field % 2 === 0).join("");
+      if (source === "") commands.push(createFileCommand(path, stderr));
+      else {
+        const file = source === convertedPath ? path : resolve(directory, source);
+        commands.push({
+          file,
+          origin: `${file} line ${findErrorLine(stderr, source) ?? line}`,
+          text,
+          stderr,
+          // The last status of a sourced file is also the status of the command that sourced it.
+          hasFailed: output[1] === source,
+          scripts: findScripts(traces.at(index) ?? [], directory),
+          unreadableFile: unreadableFiles.at(index),
+        });
+      }
     } else {
       const changed = [...variables].filter(([name, value]) => previous?.get(name) !== value);
       const isFinished = kind === "end";
@@ -226,11 +259,23 @@ function parseOutput(
       if (!isFinished) return results;
       [previous, variables] = [variables, new Map()];
       const nextPath = files.at(results.length)?.path ?? path;
-      commands = [{ origin: nextPath, text: "", stderr: fields[0] ?? "", unreadableFile: undefined }];
+      commands = [createFileCommand(nextPath, fields[0] ?? "")];
     }
   }
   const unfinishedFile = files.at(results.length);
   return unfinishedFile === undefined
     ? results
-    : [...results, { path: unfinishedFile.path, commands, variables: null, isFinished: false }];
+    : [...results, { path: unfinishedFile.path, commands, variables: new Map(), isFinished: false }];
+}
+
+/** Returns the command that stands for a whole file, for output that belongs to none of its commands. */
+function createFileCommand(file: string, stderr: string): ShellCommand {
+  const line = findErrorLine(stderr, "");
+  const origin = line === undefined ? file : `${file} line ${line}`;
+  return { file, origin, text: "", stderr, hasFailed: false, scripts: [], unreadableFile: undefined };
+}
+
+/** Returns the line that the shell's message names. A syntax error is recorded with the previous command. */
+function findErrorLine(stderr: string, source: string): string | undefined {
+  return /: (?:line )?(\d+): /.exec(stderr.split("\n").find((line) => line.startsWith(source)) ?? "")?.[1];
 }

@@ -5,6 +5,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -66,7 +67,13 @@ describe("the security configuration", function () {
       "in a function": `f() { ${assignment}; }\nf`,
       "before a false condition": `${assignment}\n[ -f /missing ] && . /missing`,
       "after a condition that is false": `OPTS=-Dzookeeper.enforce.auth.enabled=true\nif false; then JVMFLAGS=$OPTS; fi\n${assignment}`,
-      "after an unrelated failure": `JAVA_HOME=$(missing-command)\nmissing-command\n${assignment}`,
+      "after an unrelated failure": `JAVA_HOME=$(missing-command)\nJVMFLAGS="$JVMFLAGS $EXTRA"\n${assignment}`,
+      "after a failed ulimit": `ulimit -n 99999999999\nif [ "$A" ]; then JVMFLAGS=-Djute.maxbuffer=1; fi\n${assignment}`,
+      "after a search for Java": `export JAVA_HOME=$(dirname $(readlink -f $(command -v missing)))\n. "$ZOOCFGDIR/extra"`,
+      "after a failure that the file tolerates": `mkdir /dev/null/a || true\nmissing-command 2>/dev/null\n${assignment}`,
+      "before a failed condition on the last line": `${assignment}\n[ "$(missing-command)" = a ] && echo a`,
+      "from a script's output": `JVMFLAGS=$(sh -c '. "$0"; echo $SERVER_JVMFLAGS' "$ZOOCFGDIR/extra")`,
+      "in a file of Ambari": `export JAVA_HOME=/usr/jdk64/missing\nexport JAVA=$JAVA_HOME/bin/java\nexport SERVER_JVMFLAGS=-Xmx1024m\nexport CLASSPATH=$CLASSPATH:/usr/share/zookeeper/*\nexport ${assignment}\nexport CLIENT_JVMFLAGS="$CLIENT_JVMFLAGS -Djava.security.auth.login.config=/a"`,
       "next to a failed host name": `JVMFLAGS="-Djava.rmi.server.hostname=$(missing-command -f) ${option}"`,
       "after a failed variable for an ignored option": `H=$(cat /missing)\nJVMFLAGS="-Xloggc:$H.log ${option}"`,
       "next to client options": `CLIENT_JVMFLAGS=-Dzookeeper.ssl.keyStore.location=/a\n${assignment}`,
@@ -94,6 +101,19 @@ describe("the security configuration", function () {
       "a failed condition in a variable": `H=$(missing-command)\ncase $H in\na) ${assignment} ;;\nesac`,
       "a failed condition for a return": `missing-command || return\n${assignment}`,
       "an option for start-foreground only": `[ "$1" != start-foreground ] || ${assignment}`,
+      "a misspelled source command": 'soruce "$ZOOCFGDIR/extra"',
+      "a misspelled source command in an if": 'if true; then soruce "$ZOOCFGDIR/extra"; fi',
+      "a missing sourced file": ". /missing",
+      "a failed cd": "cd /missing\n[ -f ./extra ] && . ./extra",
+      "a failed cd in a condition": "cd /missing && . ./extra",
+      "a file that is not executable": '"$ZOOCFGDIR/extra"',
+      "an executed file": 'cd "$ZOOCFGDIR"; chmod +x extra; ./extra',
+      "a file that is passed to a shell": 'bash "$(dirname "$ZOOCFG")/extra"',
+      "options from a missing file": 'export JVMFLAGS="$(cat /missing | tr a b)"',
+      "variables from a missing file": "export $(cat /missing)",
+      "variables from a missing command": 'eval "$(missing-command)"',
+      "a file name from a missing command": 'H=$(missing-command)\n[ -f "/$H.env" ] && . "/$H.env"',
+      "an exit without Java": '[ -x /missing/java ] || { echo "no java" >&2; exit 1; }',
       "a syntax error": `fi ${password}`,
       "an unterminated quote": `JVMFLAGS="${password}`,
       "an exit before an option": `exit 0\n${assignment}`,
@@ -104,6 +124,7 @@ describe("the security configuration", function () {
       "options without quotes": `JVMFLAGS=-Xmx1g ${password}`,
       "exported options without quotes": `export JVMFLAGS=-Xmx1g ${password}`,
       "spaces around the equals sign": `JVMFLAGS = "${password}"`,
+      "a wide space": `export\u3000JVMFLAGS=${password}`,
       "typographic quotes": `JVMFLAGS=“${password}”`,
       "a missing space": `JVMFLAGS="-Xmx1g${password}"`,
       "a missing -D": `JVMFLAGS=${password.slice(2)}`,
@@ -121,15 +142,9 @@ describe("the security configuration", function () {
 
     /** The failure is on line 2. */
     const warningCases: Record<string, string> = {
-      "a missing sourced file": ". /missing",
-      "options from a missing file": 'export JVMFLAGS="$(cat /missing | tr a b)"',
-      "heap options without quotes": "JVMFLAGS=-Xmx512m -Xms512m",
-      "exported heap options without quotes": "export JVMFLAGS=-Xmx512m -Xms512m",
-      "spaces around a heap option": 'JVMFLAGS = "-Xmx512m"',
+      "a failed host name": "H=$(missing-command)",
+      "a failed condition that sets no option": "if missing-command; then A=1; fi",
       "an error in an applied option": 'JVMFLAGS="-Dzookeeper.snapCount=$(missing-command; echo 5000)"',
-      "a required JAVA_HOME": ': "${JAVA_HOME:?must be set}"\nJVMFLAGS=-Xmx512m',
-      "an exit without Java": '[ -x /missing/java ] || { echo "no java" >&2; exit 1; }',
-      "a syntax error before a heap option": "fi\nJVMFLAGS=-Xmx512m",
     };
     for (const [name, text] of Object.entries(warningCases))
       it(`is applied with a warning despite ${name}`, () => {
@@ -163,18 +178,26 @@ describe("the security configuration", function () {
 
     const loop = 'for i in "$ZOOCFGDIR"/scripts/*; do if [ -r "$i" ]; then . "$i"; fi; done';
     for (const text of [
-      '. "$ZOOCFGDIR/profile"',
       '[ -r "$F" ] && CLIENT_JVMFLAGS="-Djava.security.auth.login.config=$F"',
       'CLIENT_JVMFLAGS="-Dzookeeper.ssl.keyStore.password=$(cat "$F")"',
     ])
       it(`is applied despite an unreadable file in ${text}`, () => {
-        write("profile", loop);
         writeWithUnreadableFile("scripts/locked", `${text}\n${assignment}`);
         expect(load().config.audit.enabled).to.equal(true);
       });
 
+    it("is applied if a script outside its directory skips an unreadable file, as /etc/profile does", () => {
+      const path = writeWithUnreadableFile("scripts/locked", `. ${dir}/profile\n${assignment}`);
+      write("profile", loop.replace('"$ZOOCFGDIR"', dir));
+      mkdirSync(join(dir, "conf"));
+      renameSync(path, join(dir, "conf/java.env"));
+      const file = write("conf/zoo.cfg", "clientPort=2181");
+      expect(load({ file }).config.audit.enabled).to.equal(true);
+    });
+
     it("prevents startup if it skips an unreadable file in a subdirectory", () => {
       const path = writeWithUnreadableFile("scripts/locked", loop);
+      write("scripts/readable", "A=1");
       expect(getError()).to.include(`${path} line 2: this command names a file that cannot be read`);
     });
 
@@ -200,7 +223,7 @@ describe("the security configuration", function () {
     ])
       it(`prevents startup if the options cannot be obtained in ${text}`, () => {
         writeWithUnreadableFile("locked", text);
-        expect(getError()).to.match(/java\.env.* this command failed .* would be lost/);
+        expect(getError()).to.match(/java\.env.* this command failed .* may be lost/);
       });
 
     it("runs as its owner, and as a start only for a start", function () {
