@@ -35,7 +35,7 @@ describe("a large response to a four-letter command", () => {
     const emptyList = encodeInt(0);
     for (let requestIndex = 0; requestIndex < requestCount; requestIndex++) {
       const paths = Array.from({ length: pathsPerRequest }, (_, i) =>
-        encodeString(`/${"x".repeat(1000)}/${requestIndex}/${i}`),
+        encodeString(`/${"x".repeat(1000)}-${requestIndex}-${i}`),
       );
       const existsWatches = Buffer.concat([encodeInt(paths.length), ...paths]);
       expect(
@@ -53,7 +53,7 @@ describe("a large response to a four-letter command", () => {
   for (const command of ["wchc", "wchp"])
     it(`is delivered in full after the client sends ${command} and half-closes the connection`, async () => {
       const response = await sendCommand(fixture.port, command);
-      expect(new Set(response.match(/x\/\d+\/\d+$/gm)).size).to.equal(watchCount);
+      expect(new Set(response.match(/x-\d+-\d+$/gm)).size).to.equal(watchCount);
       expect(response.endsWith("\n\n")).to.equal(true);
       expect(await getConnectionCount(fixture.port)).to.equal(3);
     });

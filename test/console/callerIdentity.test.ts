@@ -365,6 +365,21 @@ for (const { name, settings, parent, acl, rootAcl, readers } of protections)
       });
     }
 
+    if (parent !== "")
+      it("stays hidden in the lists of watches after its parent is deleted", async () => {
+        await application.delete(secretPath);
+        expect((await application.delete(parent)).err).to.equal(0);
+        for (const command of ["wchp", "wchc"]) {
+          const { body } = await server.request(`/commands/${command}`);
+          const output = body + (await sendFourLetterCommand(server.port, command));
+          expect(findDisclosure(output), command).to.equal("nothing");
+        }
+        const { body } = await server.request("/commands/wchp", {
+          headers: exposureCallers.superuser.headers,
+        });
+        expect(findDisclosure(body)).to.equal("path");
+      });
+
     it("is stored only in files that other users cannot access", async function () {
       skipUnless(this, "fileModes");
       await server.request("/commands/snapshot", { headers: exposureCallers.superuser.headers });

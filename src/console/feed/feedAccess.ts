@@ -49,15 +49,6 @@ export class FeedAccess {
     this.refreshAdminState();
   }
 
-  /** Whether the console has the authentication that sessions need. If not, it sees no path. */
-  get isAdmitted(): boolean {
-    const { enforceAuthEnabled, enforceAuthSchemes } = this.#context.config.auth;
-    return (
-      !enforceAuthEnabled ||
-      this.authIds.some(({ scheme }) => scheme === "super" || enforceAuthSchemes.includes(scheme))
-    );
-  }
-
   /** Adds the identities of `<user>:<password>`. Resolves to false if the caller is throttled. */
   async addDigest(credentials: string, aclSource: NonNullable<FeedRecorder["aclSource"]>): Promise<boolean> {
     const ids = await this.#guard.authenticateDigest(credentials, this.#peer.caller, aclSource);

@@ -1,7 +1,6 @@
 import type { WebSocket } from "ws";
 import { Perms } from "../../../protocol/flags.ts";
 import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
-import { findNearestAncestor } from "../../core/requests/nearestAncestor.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import {
   clearInterval,
@@ -14,6 +13,7 @@ import {
 } from "../../node/realTime.ts";
 import { tooManyFailuresRejection, type AccessGuard } from "../../server/admin/auth.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
+import { hasRequiredScheme } from "../../server/admin/status/dataAccess.ts";
 import { formatVersion } from "../../server/runtime/productVersion.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import type {
@@ -28,7 +28,7 @@ import type {
 } from "../messages/feed.ts";
 import { FeedAccess, type WebSocketPeer } from "./feedAccess.ts";
 import { getRecorder, type FeedRecorder } from "./historyRecorder.ts";
-import { getPathAcls, type PathAcls } from "./pathAcls.ts";
+import { findNearestAncestor, getPathAcls, type PathAcls } from "./pathAcls.ts";
 import { executeQuery, listSettings, parseMessage, type QueryContext } from "./queries.ts";
 import { getServerStatus } from "./serverStatus.ts";
 import { SessionTimelines } from "./sessionTimelines.ts";
@@ -350,10 +350,12 @@ export class FeedConnection {
    */
   #canSeePath(path: string, eventAcls: PathAcls | null): boolean {
     const { aclSource } = this.#deps.recorder;
-    if (aclSource === null || eventAcls === null || !this.#deps.access.isAdmitted) return false;
+    const { authIds } = this.#deps.access;
+    if (aclSource === null || eventAcls === null) return false;
+    if (!hasRequiredScheme(this.#deps.context.config.auth, authIds)) return false;
     const { tree, access } = aclSource;
     const isReadable = (acls: PathAcls): boolean =>
-      acls.every((acl) => access.isAllowed(acl, Perms.READ, this.#deps.access.authIds));
+      acls.every((acl) => access.isAllowed(acl, Perms.READ, authIds));
     return isReadable(eventAcls) && isReadable(getPathAcls(tree, path) ?? eventAcls);
   }
 

@@ -1,5 +1,4 @@
 import type { ACL } from "../../../protocol/records/client.ts";
-import { findNearestAncestor } from "../../core/requests/nearestAncestor.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 
@@ -30,4 +29,20 @@ export function getPathAcls(
   if (node === noNode) node = tree.find(findNearestAncestor(tree, path));
   for (; node !== noNode; node = tree.getParent(node)) acls.add(tree.getAcl(node));
   return [...acls];
+}
+
+/**
+ * Returns the nearest existing ancestor of a path, or an empty string if only the root exists. Clients can
+ * watch any string, even one without a slash. Each lookup hashes a whole path, so this is a binary search.
+ */
+export function findNearestAncestor(tree: Tree, path: string): string {
+  const ancestorLengths = [0];
+  for (let index = path.indexOf("/", 1); index > 0; index = path.indexOf("/", index + 1))
+    ancestorLengths.push(index);
+  let [existing, missing] = [0, ancestorLengths.length];
+  // The parent usually exists.
+  for (let middle = missing - 1; middle > existing; middle = (existing + missing) >> 1)
+    if (tree.find(path.slice(0, ancestorLengths[middle])) === noNode) missing = middle;
+    else existing = middle;
+  return path.slice(0, ancestorLengths[existing]);
 }

@@ -28,7 +28,6 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "zab/peer/quorumPeer.ts": ["state", "currentEpoch", "repairCount", "masterSid", "falseAlarm"],
     "zab/peer/leaderTimeoutBackoff.ts": ["falseAlarm"],
     "requests/writes/sequenceLimit.ts": ["findHighestCounter"],
-    "requests/nearestAncestor.ts": ["findNearestAncestor"],
     "tree/dataTree.ts": ["isEveryUserAcl"],
     "tree/aclTable.ts": ["isEvery"],
     "tree/nodeTable.ts": ["forEachInSubtree"],

@@ -1,10 +1,9 @@
 import { Perms } from "../../../../protocol/flags.ts";
-import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 import type { AuthId } from "../../../core/auth/authId.ts";
 import type { ZooKeeperServer } from "../../../core/requests/zooKeeperServer.ts";
-import { findNearestAncestor } from "../../../core/requests/nearestAncestor.ts";
 import { noNode } from "../../../core/tree/nodeRef.ts";
+import type { AuthConfig } from "../../config/authConfig.ts";
 import type { ServerConfig } from "../../config/serverConfig.ts";
 
 /** An operation on the whole tree. */
@@ -30,8 +29,7 @@ export class DataAccess {
     this.#isUnrestricted = config.admin?.openToAnyone === true || hasScheme(ids, "super");
     this.isAdmitted =
       this.#isUnrestricted ||
-      (!core.options.authEnforcement.shouldReject(OpCode.getData, ids) &&
-        (!isCertificateRequired(config) || hasScheme(ids, "x509")));
+      (hasRequiredScheme(config.auth, ids) && (!isCertificateRequired(config) || hasScheme(ids, "x509")));
   }
 
   /** Whether the caller may see the names of top-level znodes. */
@@ -40,15 +38,16 @@ export class DataAccess {
   }
 
   /**
-   * Returns whether the caller can list all existing ancestors of a path. The znode itself need not exist,
-   * and `path` can be any string that a client has watched.
+   * Returns whether the caller can list all ancestors of a path, which can be any string that a client has
+   * watched. The znode need not exist, but its parent must, because a deleted parent may have been restricted.
    */
   canSeePath(path: string): boolean {
     if (this.#isUnrestricted || !this.isAdmitted) return this.isAdmitted;
     const { tree } = this.#core;
-    for (let node = tree.find(findNearestAncestor(tree, path)); node !== noNode; node = tree.getParent(node))
+    const parent = tree.find(path.slice(0, Math.max(0, path.lastIndexOf("/"))));
+    for (let node = parent; node !== noNode; node = tree.getParent(node))
       if (!this.#isAllowed(tree.getAcl(node), Perms.READ)) return false;
-    return true;
+    return parent !== noNode;
   }
 
   /**
@@ -94,6 +93,12 @@ function getRequiredPerms(operation: DataOperation, acl: readonly ACL[]): readon
 
 function hasScheme(ids: readonly AuthId[], scheme: string): boolean {
   return ids.some((id) => id.scheme === scheme);
+}
+
+/** Returns whether the identities satisfy `enforce.auth.*` and `sessionRequireClientSASLAuth`. */
+export function hasRequiredScheme(auth: AuthConfig, ids: readonly AuthId[]): boolean {
+  const schemes = ["super", ...auth.enforceAuthSchemes];
+  return !auth.enforceAuthEnabled || ids.some(({ scheme }) => schemes.includes(scheme));
 }
 
 /** Returns true if the only client port is a TLS port that rejects clients without a certificate. */

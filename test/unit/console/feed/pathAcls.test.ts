@@ -1,6 +1,5 @@
 import { expect } from "chai";
-import { getPathAcls } from "../../../../src/console/feed/pathAcls.ts";
-import { findNearestAncestor } from "../../../../src/core/requests/nearestAncestor.ts";
+import { findNearestAncestor, getPathAcls } from "../../../../src/console/feed/pathAcls.ts";
 import { DataTree } from "../../../../src/core/tree/dataTree.ts";
 
 describe("the ACLs along a path", () => {
