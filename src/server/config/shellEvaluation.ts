@@ -69,7 +69,7 @@ const convertedPath = "/dev/fd/8";
 const debugTrap =
   '{ set +xv; } 2>/dev/null; [ "$BASH_SUBSHELL" != 0 ] || ' +
   'zabra_record command "${BASH_SOURCE-}" "$LINENO" "$PWD" "$BASH_COMMAND"; [ -z "${BASH_XTRACEFD-}" ] || set -x';
-/** Adds the failing file to the last record. The redirections discard the debug trap's records of this trap. */
+/** Adds the failing file to the last record. The redirections discard this trap's own records. */
 const errorTrap =
   '{ [ "$BASH_SUBSHELL" != 0 ] || printf "\\0%s\\0" "${BASH_SOURCE-}" >&5; } 5>&7 7>/dev/null 6>/dev/null';
 /** Reads paths and prints those that cannot be read, unless they are known not to exist. */

@@ -39,7 +39,7 @@ export class DataAccess {
 
   /**
    * Returns whether the caller can list all ancestors of a path, which can be any string that a client has
-   * watched. The znode need not exist, but its parent must, because a deleted parent may have been restricted.
+   * watched. The znode need not exist, but its parent must, because a deleted parent may have hidden it.
    */
   canSeePath(path: string): boolean {
     if (this.#isUnrestricted || !this.isAdmitted) return this.isAdmitted;
