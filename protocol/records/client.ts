@@ -51,19 +51,50 @@ export const AclList: VectorType<ACL> = {
 };
 
 /** The znode metadata that is returned to clients (68 bytes). */
-export const Stat = record("Stat", {
-  czxid: long,
-  mzxid: long,
-  ctime: long,
-  mtime: long,
-  version: int,
-  cversion: int,
-  aversion: int,
-  ephemeralOwner: long,
-  dataLength: int,
-  numChildren: int,
-  pzxid: long,
-});
+export const Stat = record(
+  "Stat",
+  {
+    czxid: long,
+    mzxid: long,
+    ctime: long,
+    mtime: long,
+    version: int,
+    cversion: int,
+    aversion: int,
+    ephemeralOwner: long,
+    dataLength: int,
+    numChildren: int,
+    pzxid: long,
+  },
+  {
+    read: (reader) => ({
+      czxid: reader.readLong(),
+      mzxid: reader.readLong(),
+      ctime: reader.readLong(),
+      mtime: reader.readLong(),
+      version: reader.readInt(),
+      cversion: reader.readInt(),
+      aversion: reader.readInt(),
+      ephemeralOwner: reader.readLong(),
+      dataLength: reader.readInt(),
+      numChildren: reader.readInt(),
+      pzxid: reader.readLong(),
+    }),
+    write(writer, stat) {
+      writer.writeLong(stat.czxid);
+      writer.writeLong(stat.mzxid);
+      writer.writeLong(stat.ctime);
+      writer.writeLong(stat.mtime);
+      writer.writeInt(stat.version);
+      writer.writeInt(stat.cversion);
+      writer.writeInt(stat.aversion);
+      writer.writeLong(stat.ephemeralOwner);
+      writer.writeInt(stat.dataLength);
+      writer.writeInt(stat.numChildren);
+      writer.writeLong(stat.pzxid);
+    },
+  },
+);
 export type Stat = Infer<typeof Stat>;
 
 /** One identity of a connection, in the reply to whoAmI. */
@@ -100,7 +131,18 @@ export const RequestHeader = record("RequestHeader", { xid: int, type: int });
 export type RequestHeader = Infer<typeof RequestHeader>;
 
 /** Header of every reply and watch event: the request's xid or an `Xid` value, a zxid, and an `ErrorCode`. */
-export const ReplyHeader = record("ReplyHeader", { xid: int, zxid: long, err: int });
+export const ReplyHeader = record(
+  "ReplyHeader",
+  { xid: int, zxid: long, err: int },
+  {
+    read: (reader) => ({ xid: reader.readInt(), zxid: reader.readLong(), err: reader.readInt() }),
+    write(writer, { xid, zxid, err }) {
+      writer.writeInt(xid);
+      writer.writeLong(zxid);
+      writer.writeInt(err);
+    },
+  },
+);
 export type ReplyHeader = Infer<typeof ReplyHeader>;
 
 /** Header of each operation and result in a multi. `done` marks the end of the list. */
