@@ -1,5 +1,7 @@
 import { execFile } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { runInNewContext } from "node:vm";
@@ -72,6 +74,35 @@ describe("the built client library", () => {
     expect(recipeMarkers.filter((marker) => baseBundle.includes(marker))).to.deep.equal([]);
     const semaphoreBundle = await buildBundle("connect, semaphore");
     expect(recipeMarkers.filter((marker) => semaphoreBundle.includes(marker))).to.deep.equal(["lease-"]);
+  });
+
+  it("runs every entry point in an ES module bundle", async function () {
+    if (!("getBuiltinModule" in process)) this.skip();
+    const contents = `
+      import { lock, NoNodeError, startServer } from "zabra";
+      import { connect } from "zabra/client";
+      import { OpCode } from "zabra/protocol";
+      import { startTestServer } from "zabra/testing";
+      const ensemble = await startTestServer({ servers: 3 });
+      const config = { "zabra.console": true, "admin.enableServer": true, "admin.serverPort": 0 };
+      const server = await startServer({ port: 0, dataDir: "data", config });
+      for (const address of [ensemble.connectString, \`ws://127.0.0.1:\${server.adminPort}/zk\`]) {
+        const zk = await connect(address);
+        const { path } = await lock(zk, "/lock", { data: "held" });
+        const error = await zk.get("/missing").catch((reason) => reason);
+        console.log(String((await zk.get(path)).data), error instanceof NoNodeError, OpCode.getData);
+        await zk.close();
+      }
+      await Promise.all([ensemble.stop(), server.stop()]);`;
+    const cwd = mkdtempSync(join(tmpdir(), "zabra-bundle-"));
+    try {
+      const stdin = { contents, resolveDir: packageDir + "../.." };
+      await build({ stdin, bundle: true, platform: "node", format: "esm", outfile: join(cwd, "app.mjs") });
+      const { stdout } = await promisify(execFile)(process.execPath, ["app.mjs"], { cwd });
+      expect(stdout).to.equal("held true 4\n".repeat(2));
+    } finally {
+      rmSync(cwd, { recursive: true });
+    }
   });
 
   it("includes the recipes in client.js but not in console.js", () => {
