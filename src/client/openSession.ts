@@ -3,6 +3,7 @@ import { booleanRule, signalRule, type OptionRules } from "../util/optionValidat
 import { onAbort } from "./abort.ts";
 import { toClientPath } from "./chroot.ts";
 import { parseConnectStringOrSrv } from "./connectString.ts";
+import { DiagnosticsPublisher } from "./diagnostics.ts";
 import { setIoTimeout, type ClientPlatform, type ServerAddress } from "./platform.ts";
 import { authenticate, authRules, checkAuthOptions, type AuthOptions } from "./session/authentication.ts";
 import { ClientSession, minHandshakeTimeoutMs, type SessionOptions } from "./session/clientSession.ts";
@@ -63,7 +64,15 @@ export async function openSession(
   const servers = findServers === undefined ? staticServers : await findServers();
   connectOptions.signal?.throwIfAborted();
   const identities = [...(connectOptions.auth ?? [])];
-  const sessionOptions: SessionOptions = { servers, findServers, sessionTimeoutMs, readOnly, oneRound };
+  const diagnostics = platform.channels && new DiagnosticsPublisher(platform.channels, chroot);
+  const sessionOptions: SessionOptions = {
+    servers,
+    findServers,
+    sessionTimeoutMs,
+    readOnly,
+    oneRound,
+    diagnostics,
+  };
   const watches: WatchManager = new WatchManager(
     (type, path, record) => session.request(type, path, record),
     (path) => toClientPath(path, chroot),

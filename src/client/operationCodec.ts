@@ -15,6 +15,8 @@ import {
   type OptionRules,
 } from "../util/optionValidation.ts";
 import { createErrorFromCode, type ZooKeeperError } from "./errors.ts";
+import type { ClientPlatform } from "./platform.ts";
+import { toResultBytes, toResultStat, type Bytes } from "./results.ts";
 
 /** An ACL entry. `perms` consists of letters from `cdrwa`, for create, delete, read, write and admin. */
 export interface AclEntry {
@@ -232,7 +234,7 @@ export function decodeMultiResults(
   throwIfOpFailed(results, (i) => getOpPath(ops[i]));
   return results.map(({ record }) => ({
     ...("path" in record && record.path !== null ? { path: toClientPath(record.path) } : {}),
-    ...("stat" in record ? { stat: record.stat } : {}),
+    ...("stat" in record ? { stat: toResultStat(record.stat) } : {}),
   }));
 }
 
@@ -241,7 +243,7 @@ export type ReadOp = { readonly get: string } | { readonly children: string };
 
 /** The result of one read. An `error` in one read does not affect the other reads. */
 export type ReadResult =
-  | { readonly data: Uint8Array; readonly stat: Stat; readonly error?: undefined }
+  | { readonly data: Bytes; readonly stat: Stat; readonly error?: undefined }
   | { readonly children: readonly string[]; readonly error?: undefined }
   | { readonly error: ZooKeeperError };
 
@@ -265,9 +267,14 @@ export function encodeReadOps(
   });
 }
 
-export function decodeReadResults(ops: readonly ReadOp[], results: readonly WireMultiResult[]): ReadResult[] {
+export function decodeReadResults(
+  platform: ClientPlatform,
+  ops: readonly ReadOp[],
+  results: readonly WireMultiResult[],
+): ReadResult[] {
   return results.map(({ type, record }, i) => {
-    if (type === OpCode.getData) return { data: record.data ?? new Uint8Array(0), stat: record.stat };
+    if (type === OpCode.getData)
+      return { data: toResultBytes(platform, record.data), stat: toResultStat(record.stat) };
     if (type === OpCode.getChildren) return { children: toSortedNames(record.children) };
     return { error: createErrorFromCode("err" in record ? record.err : 0, getReadPath(ops[i])) };
   });

@@ -505,8 +505,10 @@ describe("the client library during a long outage", () => {
             acquire(zk, path),
             sleep(30).then(() => blockingLock.release()),
           ]);
+          const { token } = heldLock;
           await otherZk.delete(heldLock.path);
-          while (!heldLock.lost.aborted) await sleep(10);
+          if (name === "joinGroup") while (heldLock.token === token) await sleep(10);
+          else while (!heldLock.lost.aborted) await sleep(10);
           await heldLock.release();
         },
       ]),

@@ -9,6 +9,7 @@ type Recipe = (zk: client.ZooKeeper, path: string, options: client.AclOptions) =
 /** Each entry runs a recipe without cleaning up its znodes. */
 const recipes: Record<string, Recipe> = {
   lock: client.lock,
+  tryLock: client.tryLock,
   elect: client.elect,
   readLock: client.readLock,
   writeLock: client.writeLock,

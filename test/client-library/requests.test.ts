@@ -37,7 +37,7 @@ describe("the ZooKeeper client", () => {
   it("creates, reads, updates and deletes a znode", async () => {
     expect(await zk.create("/a", "text")).to.equal("/a");
     const { data, stat } = await zk.get("/a");
-    expect(Object.getPrototypeOf(data)).to.equal(Uint8Array.prototype);
+    expect(Object.getPrototypeOf(data)).to.equal(Buffer.prototype);
     expect(decodeText(data)).to.equal("text");
     expect(stat.version).to.equal(0);
     expect(stat.mzxid).to.be.a("bigint");

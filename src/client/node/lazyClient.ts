@@ -18,6 +18,9 @@ export const connect: ClientModule["connect"] = async (...args) => (await loadCl
 /** Acquires a lock, waiting if necessary. See `lock` in `zabra/client`. */
 export const lock: ClientModule["lock"] = async (...args) => (await loadClient()).lock(...args);
 
+/** Acquires a lock if it is free, and otherwise resolves with null. See `tryLock` in `zabra/client`. */
+export const tryLock: ClientModule["tryLock"] = async (...args) => (await loadClient()).tryLock(...args);
+
 /** Campaigns for leadership. See `elect` in `zabra/client`. */
 export const elect: ClientModule["elect"] = async (...args) => (await loadClient()).elect(...args);
 

@@ -3,6 +3,7 @@ import { checkOptions, signalRule, type OptionRules } from "../../util/optionVal
 import { onAbort } from "../abort.ts";
 import { NoNodeError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
+import type { Bytes } from "../results.ts";
 import { getSession, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
 import { AbortableGenerator } from "./abortableGenerator.ts";
 import { RetryingWatch } from "./changeWatcher.ts";
@@ -11,7 +12,7 @@ import { withRetries } from "./retry.ts";
 /** The result of reading a znode. */
 export interface ZnodeData {
   readonly path: string;
-  readonly data: Uint8Array;
+  readonly data: Bytes;
   readonly stat: Stat;
 }
 

@@ -3,7 +3,7 @@ import { checkOptions, describeValue, type OptionRules } from "../../util/option
 import { withAbort } from "../abort.ts";
 import { ConnectionLossError, NotReadOnlyError, SessionExpiredError } from "../errors.ts";
 import { PermanentConnectionError } from "../session/serverConnection.ts";
-import { logRetryWarning, notifyListener } from "../session/stateEvents.ts";
+import { logRetryWarning } from "../session/stateEvents.ts";
 import { getSession, requestRules, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
 import { observeAcquisitions } from "./leakTracker.ts";
 import { LockLostError, outageListeners } from "./locks.ts";
@@ -21,6 +21,9 @@ export interface KeepSessionOptions {
   /**
    * Called with the error that caused each retry. Also called once per session timeout during an outage or
    * while a recipe's request keeps failing. By default, errors are logged with `console.warn`.
+   *
+   * Also receives the exceptions of `zk.on` listeners and of a cache's `onChange`, which are otherwise
+   * unhandled rejections.
    */
   readonly onError?: (error: unknown) => unknown;
 }
@@ -79,12 +82,11 @@ export function keepSession(open: SessionFactory, options: KeepSessionOptions = 
     );
   checkOptions("keepSession", options, keepSessionRules);
   const closeController = new AbortController();
-  const { onError = logRetryWarning } = options;
   let currentSession: ReadySession | null = null;
   let termination: { readonly error: unknown } | null = null;
   const waiters = new Set<() => void>();
   const wakeWaiters = (): void => waiters.forEach((waiter) => waiter());
-  const closed = runSessionLoop(open, { ...options, onError }, closeController.signal, (readySession) => {
+  const closed = runSessionLoop(open, options, closeController.signal, (readySession) => {
     currentSession = readySession;
     wakeWaiters();
   }).then(
@@ -123,12 +125,17 @@ export function keepSession(open: SessionFactory, options: KeepSessionOptions = 
       if (typeof task !== "function")
         throw new TypeError(`task must be a function, got ${describeValue(task)}`);
       checkOptions("run", requestOptions, requestRules);
-      return runTask(task, waitForSession, onError, requestOptions.signal);
+      return runTask(task, waitForSession, options.onError, requestOptions.signal);
     },
     closed,
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+/** Calls `onError` asynchronously. If it throws, that error becomes an unhandled rejection. */
+function reportError(onError: KeepSessionOptions["onError"], error: unknown): void {
+  void Promise.resolve(error).then(onError ?? logRetryWarning);
 }
 
 function isUsable({ zk, signal: endSignal }: ReadySession): boolean {
@@ -175,7 +182,7 @@ async function runTask<T>(
       // Tasks share the session, so replacing the session is the only reliable way to release everything that
       // this attempt acquired.
       if (hasAcquisitions()) readySession.replace(`a task failed: ${toError(error).message}`);
-      else notifyListener(onError, error);
+      else reportError(onError, error);
       await backoff.wait(signal, readySession.signal);
     }
   }
@@ -206,7 +213,7 @@ async function runSessionLoop(
       if (closeSignal.aborted) return;
       if (!isRecoverable(error) || (!hasConnected && isCausedBy(error, PermanentConnectionError)))
         throw error;
-      notifyListener(options.onError, error);
+      reportError(options.onError, error);
       await backoff.wait(closeSignal);
     }
 }
@@ -223,7 +230,8 @@ async function runSession(
   const session = getSession(zk);
   const endController = new AbortController();
   void zk.closed.then(({ error }) => endController.abort(error));
-  session.onRetry = (error) => notifyListener(onError, error);
+  session.onRetry = (error) => reportError(onError, error);
+  session.onListenerError = onError;
   let replace: ReadySession["replace"] = () => {};
   const replacePromise = new Promise<never>((_, reject) => {
     replace = (reason) => {
@@ -244,7 +252,7 @@ async function runSession(
     } catch (error) {
       if (isUsable(readySession)) throw error;
       // The end of the session is reported below, so report only unrelated errors here.
-      if (!isCausedBy(error, SessionExpiredError, LockLostError)) notifyListener(onError, error);
+      if (!isCausedBy(error, SessionExpiredError, LockLostError)) reportError(onError, error);
     }
     await zk.closed;
   };

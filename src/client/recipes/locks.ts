@@ -317,6 +317,13 @@ export class NamedNode {
     }
   }
 
+  /** Creates the znode again after it was deleted. Resolves with its czxid, or null if the name is taken. */
+  async recreate(data: Data, signal: AbortSignal): Promise<bigint | null> {
+    this.#setCzxid(null);
+    await this.create(data, signal);
+    return this.#czxid;
+  }
+
   /** Deletes the znode if this instance owns it. Resolves once the deletion is confirmed. */
   async release(): Promise<void> {
     try {
@@ -458,7 +465,8 @@ export interface HeldLock {
   /**
    * Aborted when another client may hold the lock: the session has ended or is closing, the znode was
    * deleted, or no quorum has responded within the session timeout. A brief reconnect or a call to `release`
-   * does not abort the signal. A lost lock is released automatically and never becomes valid again.
+   * does not abort the signal, nor does the deletion of a group member that can return. A lost lock is
+   * released automatically and never becomes valid again.
    */
   readonly lost: AbortSignal;
   /**
@@ -476,6 +484,11 @@ interface Claim {
   acquire(signal: AbortSignal | undefined): Promise<string>;
   /** Resolves with true if a backup restore has brought back lock nodes that precede this claim. */
   isPreempted?(): Promise<boolean>;
+  /**
+   * Present if the claim survives the deletion of its znode. Called after each event of the znode. Resolves
+   * with the current fencing token, or with null if another znode has taken the path.
+   */
+  readonly restore?: (token: bigint) => Promise<bigint | null>;
   release(): Promise<void>;
 }
 
@@ -497,7 +510,14 @@ export async function holdClaim(
       const path = await claim.acquire(signal);
       const ownership = await watchOwnedZnode(zk, path, signal);
       if (ownership !== null)
-        return createHeldLock(zk, { kind, path, ...ownership, isPreempted, releaseClaim });
+        return createHeldLock(zk, {
+          kind,
+          path,
+          ...ownership,
+          isPreempted,
+          restore: claim.restore,
+          releaseClaim,
+        });
     }
   } catch (error) {
     // Do not make the caller wait for the cleanup, which may require a reconnect.
@@ -581,12 +601,13 @@ interface HeldLockState {
   readonly token: bigint;
   readonly watch: Watch;
   readonly isPreempted: () => Promise<boolean>;
+  readonly restore: Claim["restore"];
   readonly releaseClaim: () => Promise<void>;
 }
 
 function createHeldLock(
   zk: ZooKeeper,
-  { kind, path, token, watch, isPreempted, releaseClaim }: HeldLockState,
+  { kind, path, token, watch, isPreempted, restore, releaseClaim }: HeldLockState,
 ): HeldLock {
   const session = getSession(zk);
   const controller = new AbortController();
@@ -618,13 +639,20 @@ function createHeldLock(
   };
   const watchZnode = async (): Promise<void> => {
     for await (const { type } of watch)
-      if (type === "deleted") markLost("its znode was deleted");
+      if (restore !== undefined) {
+        const currentToken = await restore(heldLock.token);
+        if (currentToken === null) markLost("its znode was replaced", true);
+        else heldLock.token = currentToken;
+      } else if (type === "deleted") markLost("its znode was deleted");
       // Do not await `verifyOwnership`, because a throttled read would delay the next event.
       else if (type === "missed") verifyOwnership().catch(handleWatchError);
   };
   const handleWatchError = (error: unknown): void => {
     if (!(error instanceof SessionExpiredError))
-      markLost(`cannot watch its znode (${getErrorMessage(error)})`, true);
+      markLost(
+        `cannot ${restore === undefined ? "watch" : "watch or restore"} its znode (${getErrorMessage(error)})`,
+        true,
+      );
   };
   cleanups.push(
     session.subscribe((state) => {
@@ -634,11 +662,13 @@ function createHeldLock(
       if (session.liveness.isRevoked) markLost("the session is closing");
       else markLost("no quorum responded within the session timeout", true);
     }),
-    // A watch event may already be queued. Defer handling it so that the caller can add a listener to `lost`
-    // first.
-    session.platform.setTimer(0, () => void watchZnode().catch(handleWatchError)),
   );
-  return {
+  const startWatching = (): void => void watchZnode().catch(handleWatchError);
+  // A watch event may already be queued. Defer handling it so that the caller can add a listener to `lost`
+  // first. `restore` needs no delay, because it waits for a response.
+  if (restore === undefined) cleanups.push(session.platform.setTimer(0, startWatching));
+  else startWatching();
+  const heldLock = {
     path,
     token,
     get lost() {
@@ -648,9 +678,10 @@ function createHeldLock(
     release,
     [Symbol.asyncDispose]: release,
   };
+  return heldLock;
 }
 
-async function releaseWithTimeout(zk: ZooKeeper, releaseClaim: () => Promise<void>): Promise<void> {
+export async function releaseWithTimeout(zk: ZooKeeper, releaseClaim: () => Promise<void>): Promise<void> {
   const session = getSession(zk);
   let cancel = (): void => {};
   const timeout = new Promise<void>((resolve) => (cancel = session.liveness.onExpiry(resolve)));

@@ -5,6 +5,7 @@ import { toServerPath } from "../chroot.ts";
 import { NoNodeError, SessionExpiredError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
 import { toBytes, type AclSpec, type Data } from "../operationCodec.ts";
+import { toResultBytes, type Bytes } from "../results.ts";
 import { getSession, requestRules, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
 import { watchUntil } from "./changeWatcher.ts";
 import { trackAcquisition } from "./leakTracker.ts";
@@ -45,12 +46,12 @@ export interface Queue {
  */
 export interface TakenItem extends HeldLock {
   /** The item's data. */
-  readonly data: Uint8Array;
+  readonly data: Bytes;
   /**
    * All messages in the item. `data` is the first message. Only Curator's `putMulti` writes multiple
    * messages.
    */
-  readonly messages: readonly Uint8Array[];
+  readonly messages: readonly Bytes[];
   /**
    * Permanently removes the item. Rejects if the lock was already lost, in which case another consumer may
    * receive the item. `signal` aborts the wait but not the removal.
@@ -211,10 +212,10 @@ class QueueConsumer {
     const zk = this.#zk;
     const path = getChildPath(this.#queuePath, name);
     const lockNode = new NamedNode(zk, getChildPath(this.#lockPath, name), this.#acl);
-    let messages: Uint8Array[] = [];
+    let messages: Bytes[] = [];
     const acquire = async (): Promise<string> => {
       if (!(await lockNode.create("", signal, path))) throw new NoNodeError(path);
-      messages = decodeItem((await withRetries(zk).get(path, { signal })).data);
+      messages = decodeItem((await withRetries(zk).get(path, { signal })).data) as Bytes[];
       return lockNode.path;
     };
     let isDone = false;
@@ -249,7 +250,7 @@ class QueueConsumer {
       if (getSession(zk).hasEnded) throw (await zk.closed).error;
       throw new LockLostError(`cannot complete item ${path}: its lock was lost`);
     };
-    const [data = new Uint8Array(0)] = messages;
+    const [data = toResultBytes(getSession(zk).platform, null)] = messages;
     return Object.assign(heldLock, { data, messages, done });
   }
 }

@@ -190,11 +190,14 @@ class CacheStore {
     const isSameZnode = cachedZnode?.stat.czxid === znode?.stat.czxid;
     if (cachedZnode !== undefined && !isSameZnode) {
       this.znodes.delete(path);
-      notifyListener(this.#onChange, { type: "deleted", ...cachedZnode });
+      notifyListener(getSession(this.#zk), this.#onChange, { type: "deleted", ...cachedZnode });
     }
     if (znode === null) return;
     this.znodes.set(path, znode);
-    notifyListener(this.#onChange, { type: isSameZnode ? "changed" : "created", ...znode });
+    notifyListener(getSession(this.#zk), this.#onChange, {
+      type: isSameZnode ? "changed" : "created",
+      ...znode,
+    });
   }
 }
 

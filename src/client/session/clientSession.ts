@@ -2,6 +2,7 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ConnectRequest, WatcherEvent } from "../../../protocol/records/client.ts";
 import { toError } from "../../util/errorInspection.ts";
 import { Fifo } from "../../util/fifo.ts";
+import type { DiagnosticsPublisher } from "../diagnostics.ts";
 import {
   AuthFailedError,
   ConnectionLossError,
@@ -69,6 +70,7 @@ export interface SessionOptions {
   readonly readOnly: boolean;
   /** Whether to give up once every server has been tried and none has accepted the session. */
   readonly oneRound: boolean;
+  readonly diagnostics: DiagnosticsPublisher | undefined;
 }
 
 /**
@@ -91,8 +93,12 @@ export class ClientSession {
   listenerCount = 0;
   /** Set by `keepSession` to receive retry errors that would otherwise be logged with `console.warn`. */
   onRetry: ((error: unknown) => void) | undefined;
+  /** Set by `keepSession` to receive the exceptions of the application's listeners. */
+  onListenerError: ((error: unknown) => unknown) | undefined;
   readonly #options: SessionOptions;
   readonly #servers: ServerList;
+  /** The server of the current or most recent connection attempt. */
+  #server: ServerAddress;
   #isRefreshingServers = false;
   readonly #connectionSetup: ConnectionSetup;
   readonly #listeners = new Set<(state: SessionState) => void>();
@@ -135,6 +141,7 @@ export class ClientSession {
       const [a, b, c] = platform.randomBytes(3);
       return ((a << 16) | (b << 8) | c) / 2 ** 24;
     });
+    this.#server = this.#servers.next;
     this.ended = new Promise((resolve) => (this.#resolveEnd = resolve));
     this.opened = new Promise((resolve) => (this.#resolveOpened = resolve));
     this.fatalError = new Promise((resolve) => (this.#resolveFatalError = resolve));
@@ -182,6 +189,7 @@ export class ClientSession {
   request<Type extends RequestType>(type: Type, path: string, record: RequestBody<Type>): Call<Type> {
     const call = new Call(type, path, record);
     this.send(call);
+    this.#options.diagnostics?.onRequest(this, call, record);
     return call;
   }
 
@@ -289,7 +297,7 @@ export class ClientSession {
     // once the outage exceeds the session timeout, or after the first failure if there is only one server.
     const isDataLossSuspected =
       this.#isLongOutage || (this.#servers.length === 1 && this.#servers.isRoundDone);
-    const server = this.#servers.take();
+    const server = (this.#server = this.#servers.take());
     // Use a shorter timeout early in an outage to leave time for a retry, because a load balancer may still
     // route to a dead server. Later attempts wait longer, because DNS or the network may just be slow.
     const isEarlyAttempt = Math.abs(this.platform.nowMs() - this.#disconnectedAtMs) < this.#timeoutMs / 3;
@@ -332,6 +340,7 @@ export class ClientSession {
 
   #setState(state: SessionState): void {
     this.#state = state;
+    this.#options.diagnostics?.onStateChange(this, this.#server);
     for (const listener of this.#listeners) listener(state);
   }
 

@@ -1,9 +1,10 @@
+import { ErrorCode } from "../../../protocol/errorCodes.ts";
 import type { JuteReader } from "../../../protocol/jute/reader.ts";
 import type { Codec, Infer } from "../../../protocol/jute/schema.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { OpCode, requestTypes } from "../../../protocol/opcodes.ts";
 import { replyBodies, requestBodies } from "../../../protocol/records/bodiesByOpcode.ts";
-import { ConnectionLossError } from "../errors.ts";
+import { ConnectionLossError, createErrorFromCode } from "../errors.ts";
 
 const writeOpCodes: ReadonlySet<number> = new Set(
   Object.entries(requestTypes).flatMap(([type, { kind }]) => (kind === "write" ? [Number(type)] : [])),
@@ -32,7 +33,7 @@ export interface CallResult<Body> {
 }
 
 /** A pending request of any type. */
-export type AnyCall = Omit<Call, "reply">;
+export type AnyCall = Omit<Call, "reply" | "noNodeBody">;
 
 /**
  * A single request, from its creation until its promise settles. A request may be queued while disconnected,
@@ -56,6 +57,8 @@ export class Call<Type extends RequestType = RequestType> {
   sentMs = 0;
   /** Size of the request on the wire. */
   bytes = 0;
+  /** If set, a NONODE response resolves the call with this body, which saves the cost of an error. */
+  noNodeBody: ReplyBody<Type> | undefined;
   #encodedBody: Uint8Array | null = null;
   #connectionLossCount = 0;
   #resolve: (reply: CallResult<ReplyBody<Type>>) => void = () => {};
@@ -124,6 +127,14 @@ export class Call<Type extends RequestType = RequestType> {
     }
   }
 
+  /** Settles the call with the error code of a response. */
+  completeWithError(code: number, zxid: bigint): void {
+    if (code !== ErrorCode.NONODE || this.noNodeBody === undefined)
+      return this.fail(createErrorWithoutStack(code, this.path));
+    this.#isSettled = true;
+    this.#resolve({ body: this.noNodeBody, zxid });
+  }
+
   /** Increments the connection loss count if the request was sent. */
   markLost(): void {
     if (this.wasSent) this.#connectionLossCount++;
@@ -132,6 +143,17 @@ export class Call<Type extends RequestType = RequestType> {
   fail(reason: unknown): void {
     this.#isSettled = true;
     this.#reject(reason);
+  }
+}
+
+/** Skips the stack trace, which is expensive and would show only the socket's callbacks. */
+function createErrorWithoutStack(code: number, path: string): Error {
+  const limit: unknown = Reflect.get(Error, "stackTraceLimit");
+  Reflect.set(Error, "stackTraceLimit", 0);
+  try {
+    return createErrorFromCode(code, path);
+  } finally {
+    Reflect.set(Error, "stackTraceLimit", limit);
   }
 }
 

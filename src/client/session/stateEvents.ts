@@ -18,11 +18,21 @@ const eventAliases = new Map([
 ]);
 
 /**
- * Calls an application listener asynchronously. If it throws, the error becomes an unhandled rejection and
- * does not affect the client.
+ * Calls an application listener asynchronously. If it throws or rejects, the error goes to the `onError` of
+ * `keepSession`, or otherwise becomes an unhandled rejection. The client is not affected.
  */
-export function notifyListener<T>(listener: ((value: T) => unknown) | undefined, value: T): void {
-  if (listener !== undefined) void Promise.resolve(value).then(listener);
+export function notifyListener<T>(
+  session: ClientSession,
+  listener: ((value: T) => unknown) | undefined,
+  value: T,
+): void {
+  if (listener === undefined) return;
+  void Promise.resolve(value)
+    .then(listener)
+    .catch((error: unknown) => {
+      if (session.onListenerError === undefined) throw error;
+      return session.onListenerError(error);
+    });
 }
 
 /** Implements `zk.on`. On invalid input, throws a TypeError that describes the expected value. */
@@ -42,7 +52,7 @@ export function addStateListener(
     throw new TypeError(`listener must be a function, got ${describeValue(listener)}`);
   if (signal?.aborted === true) return () => {};
   const unsubscribe = session.subscribe((state) => {
-    if (event === "state" || event === state) notifyListener(listener, state);
+    if (event === "state" || event === state) notifyListener(session, listener, state);
   });
   let listenerCount = event === "state" || event === "connecting" ? 1 : 0;
   session.listenerCount += listenerCount;

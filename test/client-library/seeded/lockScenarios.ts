@@ -67,6 +67,17 @@ export const lockScenarios: Readonly<Record<string, Scenario>> = {
     return [];
   },
 
+  async "try-lock"(run, { tryLock }) {
+    await runContention(run, async (zk, signal) => {
+      for (;;) {
+        const heldLock = await tryLock(zk, "/lock", { signal });
+        if (heldLock !== null) return [heldLock, 1];
+        await run.machines[0].sleepUpTo(200);
+      }
+    });
+    return [];
+  },
+
   async "read/write lock"(run, { readLock, writeLock }) {
     await runContention(run, async (zk, signal) =>
       run.random.chance(0.6)

@@ -356,8 +356,10 @@ await check("joinGroup creates an ephemeral znode for each member", async () => 
     ["/web/web-1", "10.0.0.1:80", zk.session.id, 2],
   );
   await member.release();
+  // In 0.3.0, a deletion aborted `lost`. The changelog has the upgrade step.
+  const { token } = other;
   await zk.delete(other.path);
-  await waitUntil("the lost signal", () => other.lost.aborted);
+  await waitUntil("the member's return", () => other.token > token);
   assertMatches(await zk.exists("/web/web-1"), null);
 });
 

@@ -1,0 +1,91 @@
+import { OpCode } from "../../protocol/opcodes.ts";
+import type { MultiRequestOp, MultiResult } from "../../protocol/records/multiRecords.ts";
+import { toHexString } from "../../protocol/zxidAndHex.ts";
+import { toClientPath } from "./chroot.ts";
+import { throwIfOpFailed } from "./operationCodec.ts";
+import type { ServerAddress } from "./platform.ts";
+import type { ClientSession, SessionState } from "./session/clientSession.ts";
+import type { Call } from "./session/pendingRequest.ts";
+
+/*
+ * The messages never refer to a request's body, a URL or the client, all of which can contain credentials.
+ */
+
+/** The message of the diagnostics channels `zabra:request:start` and `zabra:request:end`. */
+export interface RequestMessage {
+  /** The session ID in hexadecimal, such as `0x100000a2b3c0000`. */
+  readonly sessionId: string;
+  /** ZooKeeper's name of the request type, such as `getData` or `create2`. */
+  readonly operation: string;
+  /** The path without the chroot, or "" if the request has no single path. */
+  readonly path: string;
+  /** Set when the request ends. Includes the time that the request waited for a connection. */
+  durationMs?: number;
+  /** Set when the request ends, if it failed. */
+  error?: unknown;
+}
+
+/** The message of the diagnostics channel `zabra:session:state`. */
+export interface SessionStateMessage {
+  /** The session ID in hexadecimal. It is `0x0` if no server has accepted the session. */
+  readonly sessionId: string;
+  readonly state: SessionState;
+  /** The server that the client is connected to or, in the other states, last used or tried. */
+  readonly server: { readonly host: string; readonly port: number };
+}
+
+/** The part of Node's `Channel` that the client uses. */
+interface Channel<Message> {
+  readonly hasSubscribers: boolean;
+  publish(message: Message): void;
+}
+
+export interface DiagnosticsChannels {
+  readonly requestStart: Channel<RequestMessage>;
+  readonly requestEnd: Channel<RequestMessage>;
+  readonly sessionState: Channel<SessionStateMessage>;
+}
+
+const operationByOpCode = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
+
+/** Publishes the requests and state changes of a session. Builds no message without a subscriber. */
+export class DiagnosticsPublisher {
+  readonly #channels: DiagnosticsChannels;
+  readonly #chroot: string;
+
+  constructor(channels: DiagnosticsChannels, chroot: string) {
+    this.#channels = channels;
+    this.#chroot = chroot;
+  }
+
+  onRequest(session: ClientSession, call: Call, record: unknown): void {
+    if (this.#channels.requestStart.hasSubscribers || this.#channels.requestEnd.hasSubscribers)
+      void this.#trace(session, call, record);
+  }
+
+  onStateChange({ id, state }: ClientSession, { host, port }: ServerAddress): void {
+    const { sessionState } = this.#channels;
+    if (sessionState.hasSubscribers)
+      sessionState.publish({ sessionId: `0x${toHexString(id)}`, state, server: { host, port } });
+  }
+
+  /** Publishes both messages in the asynchronous context of the request's caller. */
+  async #trace({ id, platform }: ClientSession, call: Call, record: unknown): Promise<void> {
+    const operation = operationByOpCode.get(call.type) ?? `${call.type}`;
+    const message: RequestMessage = { sessionId: `0x${toHexString(id)}`, operation, path: call.path };
+    const startMs = platform.nowMs();
+    this.#channels.requestStart.publish(message);
+    try {
+      const { body } = await call.reply;
+      // A failed multi has a successful reply, whose body contains the error.
+      if (call.type === OpCode.multi)
+        throwIfOpFailed(body as MultiResult[], (i) =>
+          toClientPath((record as MultiRequestOp[])[i].record.path ?? "", this.#chroot),
+        );
+    } catch (error) {
+      message.error = error;
+    }
+    message.durationMs = platform.nowMs() - startMs;
+    this.#channels.requestEnd.publish(message);
+  }
+}
