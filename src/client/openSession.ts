@@ -3,10 +3,14 @@ import { booleanRule, signalRule, type OptionRules } from "../util/optionValidat
 import { onAbort } from "./abort.ts";
 import { toClientPath } from "./chroot.ts";
 import { parseConnectStringOrSrv } from "./connectString.ts";
-import { DiagnosticsPublisher } from "./diagnostics.ts";
 import { setIoTimeout, type ClientPlatform, type ServerAddress } from "./platform.ts";
 import { authenticate, authRules, checkAuthOptions, type AuthOptions } from "./session/authentication.ts";
-import { ClientSession, minHandshakeTimeoutMs, type SessionOptions } from "./session/clientSession.ts";
+import {
+  ClientSession,
+  minHandshakeTimeoutMs,
+  type SessionListener,
+  type SessionOptions,
+} from "./session/clientSession.ts";
 import { createConnectError } from "./session/connectErrors.ts";
 import { reportOutages } from "./session/stateEvents.ts";
 import { WatchManager } from "./session/watchManager.ts";
@@ -52,6 +56,7 @@ export async function openSession(
   platform: ClientPlatform,
   connectString: string,
   connectOptions: BaseConnectOptions,
+  createListener?: (chroot: string) => SessionListener,
 ): Promise<ZooKeeper> {
   const { sessionTimeoutMs = defaultSessionTimeoutMs, readOnly = false, oneRound = false } = connectOptions;
   checkAuthOptions(connectOptions);
@@ -64,14 +69,14 @@ export async function openSession(
   const servers = findServers === undefined ? staticServers : await findServers();
   connectOptions.signal?.throwIfAborted();
   const identities = [...(connectOptions.auth ?? [])];
-  const diagnostics = platform.channels && new DiagnosticsPublisher(platform.channels, chroot);
+  const listener = createListener?.(chroot);
   const sessionOptions: SessionOptions = {
     servers,
     findServers,
     sessionTimeoutMs,
     readOnly,
     oneRound,
-    diagnostics,
+    listener,
   };
   const watches: WatchManager = new WatchManager(
     (type, path, record) => session.request(type, path, record),

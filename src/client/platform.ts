@@ -1,5 +1,4 @@
 import type { HashFunctions } from "../core/auth/hashFunctions.ts";
-import type { DiagnosticsChannels } from "./diagnostics.ts";
 
 /** A server address from the connect string. */
 export interface ServerAddress {
@@ -40,10 +39,8 @@ export interface ClientPlatform {
   /** Returns `count` cryptographically secure random bytes. */
   randomBytes(count: number): Uint8Array;
   readonly digests: HashFunctions;
-  /** Allocates the array for a reply's data, which overwrites every byte. Defaults to a plain `Uint8Array`. */
+  /** Allocates an array that a reply's data then fills. Defaults to a plain `Uint8Array`. */
   readonly allocateBytes?: (length: number) => Uint8Array;
-  /** Not available in browsers. */
-  readonly channels?: DiagnosticsChannels;
   /** Resolves a name's DNS SRV records to a nonempty list of servers. Not available in browsers. */
   readonly resolveSrv?: (name: string, timeoutMs: number) => Promise<ServerAddress[]>;
   /**

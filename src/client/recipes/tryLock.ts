@@ -14,8 +14,8 @@ import { checkRecipeArgs } from "./options.ts";
 class LockBusyError extends Error {}
 
 /**
- * Acquires the same lock as `lock`, but resolves with null instead of waiting if another caller holds the lock
- * or is waiting for it. While disconnected, waits for the connection like any request.
+ * Acquires the same lock as `lock`, but resolves with null instead of waiting if another caller holds the
+ * lock or is waiting for it. While disconnected, waits for the connection like any request.
  */
 export async function tryLock(
   zk: ZooKeeper,

@@ -2,7 +2,6 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ConnectRequest, WatcherEvent } from "../../../protocol/records/client.ts";
 import { toError } from "../../util/errorInspection.ts";
 import { Fifo } from "../../util/fifo.ts";
-import type { DiagnosticsPublisher } from "../diagnostics.ts";
 import {
   AuthFailedError,
   ConnectionLossError,
@@ -61,6 +60,12 @@ export type SendRequest = <Type extends RequestType>(
   xid?: number,
 ) => Promise<CallResult<ReplyBody<Type>>>;
 
+/** Observes a session's requests and state changes. */
+export interface SessionListener {
+  onRequest(session: ClientSession, call: Call, record: unknown): void;
+  onStateChange(session: ClientSession, server: ServerAddress): void;
+}
+
 export interface SessionOptions {
   readonly servers: readonly ServerAddress[];
   /** Looks up the current server list. Called in the background whenever a connection closes or fails. */
@@ -70,7 +75,7 @@ export interface SessionOptions {
   readonly readOnly: boolean;
   /** Whether to give up once every server has been tried and none has accepted the session. */
   readonly oneRound: boolean;
-  readonly diagnostics: DiagnosticsPublisher | undefined;
+  readonly listener: SessionListener | undefined;
 }
 
 /**
@@ -189,7 +194,7 @@ export class ClientSession {
   request<Type extends RequestType>(type: Type, path: string, record: RequestBody<Type>): Call<Type> {
     const call = new Call(type, path, record);
     this.send(call);
-    this.#options.diagnostics?.onRequest(this, call, record);
+    this.#options.listener?.onRequest(this, call, record);
     return call;
   }
 
@@ -340,7 +345,7 @@ export class ClientSession {
 
   #setState(state: SessionState): void {
     this.#state = state;
-    this.#options.diagnostics?.onStateChange(this, this.#server);
+    this.#options.listener?.onStateChange(this, this.#server);
     for (const listener of this.#listeners) listener(state);
   }
 

@@ -1,11 +1,12 @@
-import { OpCode } from "../../protocol/opcodes.ts";
-import type { MultiRequestOp, MultiResult } from "../../protocol/records/multiRecords.ts";
-import { toHexString } from "../../protocol/zxidAndHex.ts";
-import { toClientPath } from "./chroot.ts";
-import { throwIfOpFailed } from "./operationCodec.ts";
-import type { ServerAddress } from "./platform.ts";
-import type { ClientSession, SessionState } from "./session/clientSession.ts";
-import type { Call } from "./session/pendingRequest.ts";
+import { channel } from "node:diagnostics_channel";
+import { OpCode } from "../../../protocol/opcodes.ts";
+import type { MultiRequestOp, MultiResult } from "../../../protocol/records/multiRecords.ts";
+import { toHexString } from "../../../protocol/zxidAndHex.ts";
+import { toClientPath } from "../chroot.ts";
+import { throwIfOpFailed } from "../operationCodec.ts";
+import type { ServerAddress } from "../platform.ts";
+import type { ClientSession, SessionListener, SessionState } from "../session/clientSession.ts";
+import type { Call } from "../session/pendingRequest.ts";
 
 /*
  * The messages never refer to a request's body, a URL or the client, all of which can contain credentials.
@@ -34,39 +35,31 @@ export interface SessionStateMessage {
   readonly server: { readonly host: string; readonly port: number };
 }
 
-/** The part of Node's `Channel` that the client uses. */
-interface Channel<Message> {
-  readonly hasSubscribers: boolean;
-  publish(message: Message): void;
-}
-
-export interface DiagnosticsChannels {
-  readonly requestStart: Channel<RequestMessage>;
-  readonly requestEnd: Channel<RequestMessage>;
-  readonly sessionState: Channel<SessionStateMessage>;
-}
+const requestStart = channel("zabra:request:start");
+const requestEnd = channel("zabra:request:end");
+const sessionState = channel("zabra:session:state");
 
 const operationByOpCode = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
 
 /** Publishes the requests and state changes of a session. Builds no message without a subscriber. */
-export class DiagnosticsPublisher {
-  readonly #channels: DiagnosticsChannels;
+export class DiagnosticsPublisher implements SessionListener {
   readonly #chroot: string;
 
-  constructor(channels: DiagnosticsChannels, chroot: string) {
-    this.#channels = channels;
+  constructor(chroot: string) {
     this.#chroot = chroot;
   }
 
   onRequest(session: ClientSession, call: Call, record: unknown): void {
-    if (this.#channels.requestStart.hasSubscribers || this.#channels.requestEnd.hasSubscribers)
-      void this.#trace(session, call, record);
+    if (requestStart.hasSubscribers || requestEnd.hasSubscribers) void this.#trace(session, call, record);
   }
 
   onStateChange({ id, state }: ClientSession, { host, port }: ServerAddress): void {
-    const { sessionState } = this.#channels;
     if (sessionState.hasSubscribers)
-      sessionState.publish({ sessionId: `0x${toHexString(id)}`, state, server: { host, port } });
+      sessionState.publish({
+        sessionId: `0x${toHexString(id)}`,
+        state,
+        server: { host, port },
+      } satisfies SessionStateMessage);
   }
 
   /** Publishes both messages in the asynchronous context of the request's caller. */
@@ -74,7 +67,7 @@ export class DiagnosticsPublisher {
     const operation = operationByOpCode.get(call.type) ?? `${call.type}`;
     const message: RequestMessage = { sessionId: `0x${toHexString(id)}`, operation, path: call.path };
     const startMs = platform.nowMs();
-    this.#channels.requestStart.publish(message);
+    requestStart.publish(message);
     try {
       const { body } = await call.reply;
       // A failed multi has a successful reply, whose body contains the error.
@@ -86,6 +79,6 @@ export class DiagnosticsPublisher {
       message.error = error;
     }
     message.durationMs = platform.nowMs() - startMs;
-    this.#channels.requestEnd.publish(message);
+    requestEnd.publish(message);
   }
 }
