@@ -39,7 +39,7 @@ export function notifyListener<T>(
 export function addStateListener(
   session: ClientSession,
   event: SessionEvent,
-  listener: (state: SessionState) => void,
+  listener: (state: SessionState) => unknown,
   signal: AbortSignal | undefined,
 ): () => void {
   if (!eventNames.includes(event)) {
