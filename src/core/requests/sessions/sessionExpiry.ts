@@ -19,7 +19,7 @@ const graceReductionRatio = 0.3;
 
 /**
  * Returns how long a session outlives its deadline if a member that may serve it is silent. See
- * docs/design/ensemble.md#grace-period.
+ * docs/design/ensemble.md#grace-period. DIFFERS: a ZooKeeper leader expires the session at its deadline.
  */
 export function computeGraceMs(options: Pick<ServerOptions, "maxGraceMs">, loggedTimeoutMs: number): number {
   return Math.max(0, options.maxGraceMs - graceReductionRatio * loggedTimeoutMs);
