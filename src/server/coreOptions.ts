@@ -12,6 +12,7 @@ import { findCharset, getLegacyCharsets } from "../node/jvmCharsets.ts";
 import { loadSaslPasswords } from "./config/saslAndJaasConfig.ts";
 import type { AuthProviderScheme, ServerConfig } from "./config/serverConfig.ts";
 import type { UnlistedObserver } from "./peers/memberDeps.ts";
+import { buildSettingsReport } from "./settingsReport.ts";
 
 /** Maximum number of bytes, beyond a single reply, that may be queued for a client that is not reading. */
 const maxOutboundBytes = 64 * 1024 * 1024;
@@ -51,6 +52,7 @@ export function buildCoreOptions(config: ServerConfig): Required<Omit<ServerOpti
     linearizableReads: config.ensemble?.linearizableReads ?? false,
     enableEagerAclCheck: config.auth.enableEagerAclCheck,
     slowRequestMs: config.misc.slowRequestMs > 0 ? config.misc.slowRequestMs : Infinity,
+    settingsReport: buildSettingsReport(config),
     prep: {
       ...tree,
       skipAcl: config.auth.skipAcl,

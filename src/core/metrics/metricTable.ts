@@ -146,6 +146,11 @@ export const requestTypeMetrics = {
       "Executed requests of all types. These counters omit failed writes, unless they are a `multi`.",
     collisionRank: 1,
   }),
+  requestErrors: define("keyed counter", "request_errors", "zabra", {
+    description:
+      "Error replies to this server's clients. The key is the error code, such as `NOAUTH`. A failed `multi` " +
+      "counts once, and a `multiRead` once for each failed read. `NONODE` includes `exists` on a missing znode.",
+  }),
   opCountAddWatch: define("counter", "op_count_add_watch", "zk3.10", {
     description: "`addWatch` requests.",
     collisionRank: 1,

@@ -13,6 +13,8 @@ export interface LoadJson {
   readonly read_bytes: number;
   /** Total size of write requests. */
   readonly written_bytes: number;
+  /** Number of error replies by code, such as `NOAUTH`. */
+  readonly errors: Readonly<Record<string, number>>;
 }
 
 /**
@@ -26,11 +28,13 @@ export interface HotPathsJson extends TrafficJson {
   readonly paths: readonly ({ readonly path: string } & LoadJson)[];
   /** Totals per subtree. Each entry counts the requests for all descendants of its `path`. */
   readonly subtrees: readonly ({ readonly path: string } & LoadJson)[];
+  readonly most_errors: HotPathsJson["paths"];
 }
 
 export interface TopClientsJson extends TrafficJson {
   readonly addresses: readonly ({ readonly address: string } & LoadJson)[];
   readonly sessions: readonly ({ readonly session: string; readonly address: string | null } & LoadJson)[];
+  readonly most_errors: TopClientsJson["addresses"];
 }
 
 /**
@@ -71,6 +75,7 @@ export function getHotPaths(
     ...summarizeTraffic(traffic),
     paths: sortedPaths.slice(0, maxEntries).map(toEntry),
     subtrees: visibleSubtrees.slice(0, maxEntries).map(toEntry),
+    most_errors: selectMostErrors(sortedPaths).map(toEntry),
   };
 }
 
@@ -87,23 +92,35 @@ export function getHotPaths(
 export function getTopClients(view: Pick<ServerView, "getTraffic">): TopClientsJson {
   const traffic = view.getTraffic();
   const { addresses, sessions } = traffic.counts;
+  const toEntry = ([address, clientCounts]: [string, LoadCounts]): { address: string } & LoadJson => ({
+    address,
+    ...toLoadJson(clientCounts),
+  });
   return {
     ...summarizeTraffic(traffic),
-    addresses: addresses
-      .getTop(maxEntries)
-      .map(([address, clientCounts]) => ({ address, ...toLoadJson(clientCounts) })),
+    addresses: addresses.getTop(maxEntries).map(toEntry),
     sessions: sessions.getTop(maxEntries).map(([id, clientCounts]) => ({
       session: formatHex(id),
       address: clientCounts.address,
       ...toLoadJson(clientCounts),
     })),
+    most_errors: selectMostErrors(addresses.getTop(Infinity)).map(toEntry),
   };
+}
+
+/** A failing application often causes too little load to be in the other lists. */
+function selectMostErrors(entries: readonly [string, LoadCounts][]): [string, LoadCounts][] {
+  return entries
+    .filter(([, { errorCount }]) => errorCount > 0)
+    .sort(([, a], [, b]) => b.errorCount - a.errorCount)
+    .slice(0, maxEntries);
 }
 
 function summarizeTraffic({ durationMs, counts }: TrafficView): TrafficJson {
   return { seconds: Math.round(durationMs / 1000), ...toLoadJson(counts.total) };
 }
 
-function toLoadJson({ reads, writes, readBytes, writtenBytes }: LoadCounts): LoadJson {
-  return { reads, writes, read_bytes: readBytes, written_bytes: writtenBytes };
+function toLoadJson({ reads, writes, readBytes, writtenBytes, countByError }: LoadCounts): LoadJson {
+  const errors = Object.fromEntries(countByError ?? []);
+  return { reads, writes, read_bytes: readBytes, written_bytes: writtenBytes, errors };
 }

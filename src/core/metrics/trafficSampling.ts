@@ -11,6 +11,9 @@ export class LoadCounts {
   writtenBytes = 0;
   /** The client's address. Only set in per-session counts. */
   address: string | null = null;
+  /** Number of error replies, in total and by the name of their code. The map is null without errors. */
+  errorCount = 0;
+  countByError: Map<string, number> | null = null;
 
   add(isWrite: boolean, requests: number, bytes: number): void {
     if (isWrite) {
@@ -22,15 +25,27 @@ export class LoadCounts {
     }
   }
 
+  addErrors(name: string, count: number): void {
+    this.errorCount += count;
+    this.countByError ??= new Map();
+    this.countByError.set(name, (this.countByError.get(name) ?? 0) + count);
+  }
+
   merge(other: LoadCounts): void {
     this.add(false, other.reads, other.readBytes);
     this.add(true, other.writes, other.writtenBytes);
     this.address ??= other.address;
+    other.countByError?.forEach((count, name) => this.addErrors(name, count));
   }
 
-  /** The score used to rank entries: the number of requests plus the number of bytes in units of 4 KiB. */
+  /**
+   * The score used to rank entries: the number of requests plus the number of bytes in units of 4 KiB. A failed
+   * request counts twice. Errors are sampled separately, so an entry may have only errors.
+   */
   get load(): number {
-    return this.reads + this.writes + (this.readBytes + this.writtenBytes) / bytesPerRequest;
+    return (
+      this.reads + this.writes + this.errorCount + (this.readBytes + this.writtenBytes) / bytesPerRequest
+    );
   }
 }
 
@@ -135,22 +150,16 @@ export interface TrafficView {
 }
 
 /**
- * Samples requests to estimate the load by path and by client. Each sample represents all requests since the
- * previous sample. An unsampled request costs a single decrement of `countdown`.
+ * Selects the requests to sample. Each sample represents all requests since the previous sample. An unsampled
+ * request costs a single decrement of `countdown`.
  */
-export class TrafficSampler {
+export class SampleSchedule {
   /** Number of requests until the next sample. */
   countdown = 1;
-  readonly #startMs: number;
-  readonly #slots: { readonly startMs: number; readonly counts: TrafficCounts }[] = [];
   #sampleInterval = 1;
   #secondEndMs = 0;
   #samplesInSecond = 0;
   #seed = 0x2545f491;
-
-  constructor(startMs: number) {
-    this.#startMs = startMs;
-  }
 
   /**
    * Starts a sample and returns its weight, the number of requests that it represents. Sampling is suspended
@@ -175,6 +184,28 @@ export class TrafficSampler {
   }
 
   /**
+   * Returns the next xorshift value. Sampling has its own generator so that it does not consume the server's
+   * random numbers.
+   */
+  #nextRandom(): number {
+    this.#seed ^= this.#seed << 13;
+    this.#seed ^= this.#seed >>> 17;
+    this.#seed ^= this.#seed << 5;
+    return this.#seed >>> 0;
+  }
+}
+
+/** Samples requests to estimate the load and the errors by path and by client. */
+export class TrafficSampler extends SampleSchedule {
+  readonly #startMs: number;
+  readonly #slots: { readonly startMs: number; readonly counts: TrafficCounts }[] = [];
+
+  constructor(startMs: number) {
+    super();
+    this.#startMs = startMs;
+  }
+
+  /**
    * Records a sample. For a multi, the bytes are divided among its paths. A request without a path is
    * attributed only to its client.
    */
@@ -187,16 +218,25 @@ export class TrafficSampler {
     nowMs: number,
   ): void {
     const counts = this.#getCurrentCounts(nowMs);
-    const { total, addresses, sessions } = counts;
-    const { remoteAddress } = client.origin;
     const bytes = requestBytes * weight;
-    total.add(isWrite, weight, bytes);
-    addresses.getOrCreate(remoteAddress).add(isWrite, weight, bytes);
-    const session = sessions.getOrCreate(client.sessionId);
-    session.address = remoteAddress;
-    session.add(isWrite, weight, bytes);
+    for (const clientCounts of getClientCounts(counts, client)) clientCounts.add(isWrite, weight, bytes);
     const bytesPerPath = Math.round(bytes / paths.length);
-    for (const path of paths) recordPathLoad(counts, path, isWrite, weight, bytesPerPath);
+    for (const path of paths)
+      updatePathCounts(counts, path, (pathCounts) => pathCounts.add(isWrite, weight, bytesPerPath));
+  }
+
+  /** Records a sample of the replies with the error code `name`. */
+  addError(
+    client: TrafficClient,
+    path: string | undefined,
+    name: string,
+    weight: number,
+    nowMs: number,
+  ): void {
+    const counts = this.#getCurrentCounts(nowMs);
+    for (const clientCounts of getClientCounts(counts, client)) clientCounts.addErrors(name, weight);
+    if (path !== undefined)
+      updatePathCounts(counts, path, (pathCounts) => pathCounts.addErrors(name, weight));
   }
 
   /** Returns the aggregated counts for the last few minutes. */
@@ -216,31 +256,28 @@ export class TrafficSampler {
     while (this.#slots[0].startMs <= startMs - maxSlots * slotMs) this.#slots.shift();
     return counts;
   }
-
-  /**
-   * Returns the next xorshift value. Sampling has its own generator so that it does not consume the server's
-   * random numbers.
-   */
-  #nextRandom(): number {
-    this.#seed ^= this.#seed << 13;
-    this.#seed ^= this.#seed >>> 17;
-    this.#seed ^= this.#seed << 5;
-    return this.#seed >>> 0;
-  }
 }
 
-function recordPathLoad(
+function getClientCounts(
+  { total, addresses, sessions }: TrafficCounts,
+  { sessionId, origin: { remoteAddress } }: TrafficClient,
+): LoadCounts[] {
+  const session = sessions.getOrCreate(sessionId);
+  session.address = remoteAddress;
+  return [total, addresses.getOrCreate(remoteAddress), session];
+}
+
+/** Calls `update` with the counts of a path, and with those of each subtree that contains it. */
+function updatePathCounts(
   { paths, subtrees }: TrafficCounts,
   path: string,
-  isWrite: boolean,
-  requests: number,
-  bytes: number,
+  update: (counts: LoadCounts) => void,
 ): void {
   if (path.length > maxPathLength) return;
-  paths.getOrCreate(path).add(isWrite, requests, bytes);
+  update(paths.getOrCreate(path));
   let end = path.indexOf("/", 1);
   for (let depth = 1; end > 0 && depth <= maxSubtreeDepth; depth++) {
-    subtrees.getOrCreate(path.slice(0, end)).add(isWrite, requests, bytes);
+    update(subtrees.getOrCreate(path.slice(0, end)));
     end = path.indexOf("/", end + 1);
   }
 }

@@ -1,3 +1,4 @@
+import type { SettingsReport } from "../../../protocol/records/settingsReport.ts";
 import type { AccessControl } from "../auth/accessControl.ts";
 import type { AuthEnforcement } from "../auth/authEnforcement.ts";
 import type { SaslNegotiation } from "../auth/sasl/negotiation.ts";
@@ -101,6 +102,7 @@ export interface ServerOptions extends SessionOptions, LimitOptions, ThrottleOpt
   /** Sampling interval, in zxids, for the leader's ACK latency metric. Disabled if 0. */
   readonly ackLoggingFrequency: number;
   readonly prep: PrepOptions;
+  readonly settingsReport: SettingsReport;
   readonly access: AccessControl;
   readonly authEnforcement: AuthEnforcement;
   readonly sasl: SaslNegotiation;

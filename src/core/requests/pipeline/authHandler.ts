@@ -1,6 +1,7 @@
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import type { JuteReader } from "../../../../protocol/jute/reader.ts";
+import { OpCode } from "../../../../protocol/opcodes.ts";
 import { AuthPacket, SASLToken } from "../../../../protocol/records/client.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { isWithinAuthIdLimits, mergeAuthIds, type AuthId } from "../../auth/authId.ts";
@@ -43,13 +44,14 @@ export class AuthHandler {
     if (result.metric !== undefined) this.#server.metrics.counters[result.metric].add(1);
     if (result.ok && result.isWrongSuperPassword === true) this.#onWrongSuperPassword(connection);
     if (result.ok && this.#addIdentities(connection, result.addedIds))
-      return this.#reply(connection, xid, ErrorCode.OK);
+      return this.#reply(connection, xid, OpCode.auth, ErrorCode.OK);
     this.#logFailure(
       connection,
       "authentication failed for scheme " +
         `${packet.scheme?.slice(0, 100) ?? "null"}${this.#getSchemeHint(packet.scheme)}`,
     );
-    if (result.ok || result.isSilent !== true) this.#reply(connection, xid, ErrorCode.AUTHFAILED);
+    if (result.ok || result.isSilent !== true)
+      this.#reply(connection, xid, OpCode.auth, ErrorCode.AUTHFAILED);
     this.#server.connections.close(connection, DisconnectReason.authFailed);
   }
 
@@ -91,6 +93,7 @@ export class AuthHandler {
       return this.#server.connections.close(connection, "too many identities");
     if (decision.reason !== null) this.#logFailure(connection, `SASL: ${decision.reason}`);
     if (!decision.isSilent) {
+      this.#server.recorder.errors.record(connection, OpCode.sasl, decision.err, null);
       const mark = beginReply(connection.out, xid, 0n, decision.err);
       connection.out.writeBuffer(decision.token);
       this.#finishReply(connection, mark);
@@ -99,8 +102,8 @@ export class AuthHandler {
   }
 
   /** Rejects a request because authentication is required and the connection is not authenticated. */
-  rejectUnauthenticated(connection: ClientConnection, xid: number): void {
-    this.#reply(connection, xid, ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH);
+  rejectUnauthenticated(connection: ClientConnection, xid: number, type: number): void {
+    this.#reply(connection, xid, type, ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH);
     this.#server.connections.close(connection, DisconnectReason.authRequired);
   }
 
@@ -140,7 +143,8 @@ export class AuthHandler {
     return true;
   }
 
-  #reply(connection: ClientConnection, xid: number, err: ErrorCode): void {
+  #reply(connection: ClientConnection, xid: number, type: number, err: ErrorCode): void {
+    this.#server.recorder.errors.record(connection, type, err, null);
     this.#finishReply(connection, beginReply(connection.out, xid, 0n, err));
   }
 

@@ -10,6 +10,7 @@ import { beginReply, endReply } from "../clients/replySender.ts";
 import type { CoreContext } from "../coreContext.ts";
 import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
 import { applySessionTxn } from "../sessions/sessionTracker.ts";
+import { isFailedTxn } from "../telemetry/errorRecorder.ts";
 import { applyTxn, writeChangedStat, writeCreatedStat } from "../writes/applyTxn.ts";
 import type { TxnOp } from "../writes/txnOp.ts";
 import type { CommitBarriers } from "./commitBarriers.ts";
@@ -146,15 +147,18 @@ export class Committer {
       return connectResponder.accept(connection);
     }
     const err = getReplyError(proposal);
-    // On SESSIONMOVED, close the connection instead of replying, because the client has already connected to
-    // another server.
-    if (err === ErrorCode.SESSIONMOVED || hasMultiError(op, ErrorCode.SESSIONMOVED))
-      return this.#server.connections.close(connection, "session moved");
-    // DIFFERS: Apache ZooKeeper replies with SESSIONEXPIRED while the closeSession is in flight, even though
-    // that closeSession may never commit. Close the connection instead.
-    const isExpired = err === ErrorCode.SESSIONEXPIRED || hasMultiError(op, ErrorCode.SESSIONEXPIRED);
-    if (isExpired && this.#server.timeouts.has(proposal.clientId))
-      return this.#server.connections.close(connection, "session is closing");
+    if (err !== ErrorCode.OK || isFailedTxn(op)) {
+      // On SESSIONMOVED, close the connection instead of replying, because the client has already connected
+      // to another server.
+      if (err === ErrorCode.SESSIONMOVED || hasMultiError(op, ErrorCode.SESSIONMOVED))
+        return this.#server.connections.close(connection, "session moved");
+      // DIFFERS: Apache ZooKeeper replies with SESSIONEXPIRED while the closeSession is in flight, even
+      // though that closeSession may never commit. Close the connection instead.
+      const isExpired = err === ErrorCode.SESSIONEXPIRED || hasMultiError(op, ErrorCode.SESSIONEXPIRED);
+      if (isExpired && this.#server.timeouts.has(proposal.clientId))
+        return this.#server.connections.close(connection, "session is closing");
+      recorder.errors.recordWrite(connection, proposal, err);
+    }
     const mark = beginReply(connection.out, xid, lastProcessedZxid, err);
     if (err === ErrorCode.OK) writeReplyBody(connection.out, tree, requestType, op, this.#multiResults);
     endReply(connection.out, mark);

@@ -71,6 +71,8 @@ export class EagerAclWriteHandler implements WriteHandler {
     reader.position = start;
     if (err === ErrorCode.OK)
       return this.#writes.write(connection, xid, type, reader, receivedMs, largeBytes);
+    const rejectedRequest = HeldRequest.createRejected(xid, type, receivedMs, largeBytes, err, reader);
+    reader.position = start;
     // As in ZooKeeper, a learner upgrades a local session even if the ACL check fails, but a leader does not.
     if (this.#state.role.kind === "learner")
       this.#localSessionHandler?.upgradeIfNeeded(
@@ -79,7 +81,7 @@ export class EagerAclWriteHandler implements WriteHandler {
         type,
         reader.readBytes(reader.remaining),
       );
-    connection.enqueue(HeldRequest.createRejected(xid, type, receivedMs, largeBytes, err));
+    connection.enqueue(rejectedRequest);
     this.#readHandler.drain(connection);
   }
 

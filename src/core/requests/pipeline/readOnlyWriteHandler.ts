@@ -37,11 +37,12 @@ export class ReadOnlyWriteHandler implements WriteHandler {
     connection: ClientConnection,
     xid: number,
     type: number,
-    _reader: JuteReader,
+    reader: JuteReader,
     _receivedMs: number,
     largeBytes: number,
   ): void {
     this.#server.recorder.finishRequest(largeBytes);
+    this.#server.recorder.errors.record(connection, type, ErrorCode.NOTREADONLY, reader);
     const mark = beginReply(connection.out, xid, this.#server.lastProcessedZxid, ErrorCode.NOTREADONLY);
     endReply(connection.out, mark);
     this.#server.replies.completeUntimedReply(connection, mark, xid, type);

@@ -82,10 +82,10 @@ export class RequestDispatcher {
     if (type === OpCode.sasl) return this.#auth.handleSasl(connection, xid, reader);
     if (type === OpCode.deleteContainer) return this.#rejectDeleteContainer(connection);
     if (options.authEnforcement.shouldReject(type, connection.authIds))
-      return this.#auth.rejectUnauthenticated(connection, xid);
+      return this.#auth.rejectUnauthenticated(connection, xid, type);
     if (!this.#touchSession(connection, type)) return;
     const kind = getRequestKind(type);
-    if (kind === "unknown") return this.#rejectUnknownType(connection, xid);
+    if (kind === "unknown") return this.#rejectUnknownType(connection, xid, type);
     const largeBytes = largeRequests.admit(reader.remaining);
     if (largeBytes === null) return this.rejectLargeRequest(connection);
     if (outstanding.onRequest(connection, xid, reader.remaining)) connections.pause(connection);
@@ -231,8 +231,9 @@ export class RequestDispatcher {
     this.#server.connections.close(connection, "too many large requests");
   }
 
-  #rejectUnknownType(connection: ClientConnection, xid: number): void {
-    const { stats, connections, replies } = this.#server;
+  #rejectUnknownType(connection: ClientConnection, xid: number, type: number): void {
+    const { stats, connections, replies, recorder } = this.#server;
+    recorder.errors.record(connection, type, ErrorCode.UNIMPLEMENTED, null);
     const mark = beginReply(connection.out, xid, -1n, ErrorCode.UNIMPLEMENTED);
     endReply(connection.out, mark);
     stats.recordResponse(connection.stats, replyHeaderBytes - frameLengthBytes);

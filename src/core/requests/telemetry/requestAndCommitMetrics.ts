@@ -21,6 +21,7 @@ import type { Role } from "../serverRole.ts";
 import type { ServerState } from "../serverState.ts";
 import type { OutstandingChanges } from "../writes/outstandingChanges.ts";
 import { createAuditTrail, type AuditTrail } from "./auditTrail.ts";
+import { ErrorRecorder } from "./errorRecorder.ts";
 import { AckLatencySampler, LogMetrics } from "./proposalAndLogMetrics.ts";
 import { SlowRequestLog } from "./slowRequestLog.ts";
 
@@ -41,6 +42,7 @@ import { SlowRequestLog } from "./slowRequestLog.ts";
 export class RequestRecorder {
   readonly logMetrics: LogMetrics;
   readonly slowLog: SlowRequestLog;
+  readonly errors: ErrorRecorder;
   readonly counts = new PipelineCounts();
   readonly #state: ServerState;
   readonly #metrics: ServerMetrics;
@@ -95,6 +97,7 @@ export class RequestRecorder {
         : null;
     this.auditTrail = createAuditTrail(state);
     this.slowLog = new SlowRequestLog(state);
+    this.errors = new ErrorRecorder(state);
     // Flush the counts of the previous recorder. A new recorder is created whenever the server changes roles.
     metrics.onBeforeRead?.();
     metrics.onBeforeRead = () => this.flush();

@@ -7,6 +7,9 @@ import { readMultiOps } from "../writes/prepareMulti.ts";
 /** Maximum number of paths returned for a multi, which is enough to show the client's access pattern. */
 const maxPaths = 100;
 
+/** Maximum length of a logged path. Longer paths are truncated. */
+export const maxLoggedPathLength = 1000;
+
 /** Whether a request's body begins with a path. */
 const hasLeadingPathByOpCode = new OpCodeTable(
   ({ kind, request }) => kind !== "unknown" && /path$/i.test(request?.fields.at(0)?.[0] ?? ""),
@@ -17,8 +20,10 @@ const hasLeadingPathByOpCode = new OpCodeTable(
  * Returns the paths in a request, for statistics and logging. A multi yields at most 100 paths. A request
  * that has no path or cannot be decoded yields none. `reader` must be positioned at the start of the body and
  * is not advanced.
+ *
+ * @param firstOpIndex The number of operations of a multi to skip.
  */
-export function peekRequestPaths(type: number, reader: JuteReader): readonly string[] {
+export function peekRequestPaths(type: number, reader: JuteReader, firstOpIndex = 0): readonly string[] {
   const start = reader.position;
   try {
     // ZooKeeper does not read the body of a deleteContainer, which only servers may send.
@@ -29,7 +34,7 @@ export function peekRequestPaths(type: number, reader: JuteReader): readonly str
     }
     if (type !== OpCode.multi && type !== OpCode.multiRead) return [];
     const ops = readMultiOps(reader) ?? [];
-    return ops.slice(0, maxPaths).flatMap(({ record }) => record.path ?? []);
+    return ops.slice(firstOpIndex, firstOpIndex + maxPaths).flatMap(({ record }) => record.path ?? []);
   } catch (error) {
     if (!(error instanceof JuteError)) throw error;
     return [];

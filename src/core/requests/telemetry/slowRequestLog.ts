@@ -7,7 +7,7 @@ import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { Proposal } from "../pipeline/proposal.ts";
 import type { ServerState } from "../serverState.ts";
 import { getTxnPaths } from "../writes/txnOp.ts";
-import { peekRequestPaths } from "./requestPaths.ts";
+import { maxLoggedPathLength, peekRequestPaths } from "./requestPaths.ts";
 
 /**
  * Log flushes that complete within this many ms of each other are merged into one entry. At most `maxFlushes`
@@ -143,7 +143,7 @@ export class SlowRequestLog {
     if (omitted === null) return;
     const pathCountDetails = paths.length > 1 ? { paths: paths.length } : {};
     const pathDetails =
-      paths.length > 0 ? { path: paths[0].slice(0, maxPathLength), ...pathCountDetails } : {};
+      paths.length > 0 ? { path: paths[0].slice(0, maxLoggedPathLength), ...pathCountDetails } : {};
     this.#state.effects.report({
       level: "warn",
       message: `slow request: ${Math.round(durationMs)} ms; ${phaseDescriptions[phase]}`,
@@ -160,9 +160,6 @@ export class SlowRequestLog {
     });
   }
 }
-
-/** Maximum length of a logged path. Longer paths are truncated. */
-const maxPathLength = 1000;
 
 function clamp(value: number, min: number, max: number): number {
   return Math.min(max, Math.max(min, value));

@@ -15,8 +15,9 @@ export const trafficCommands: readonly Command[] = [
       "ancestor. Size scans, as by `du`, do not count as load. Specific to Zabra.",
     response: {
       description:
-        "`seconds` (the period) and the totals `reads`, `writes`, `read_bytes` and `written_bytes`. The " +
-        "arrays `paths` and `subtrees` have up to 20 elements each, with `path` and the same four counts.",
+        "`seconds` (the period) and the totals `reads`, `writes`, `read_bytes`, `written_bytes` and `errors`, " +
+        "which has the error replies by code. The arrays `paths`, `subtrees` and `most_errors` have up to 20 " +
+        "elements each, with `path` and the same counts.",
     },
     hasOptionalAuth: true,
     runWhenServing(view, { principal, context }) {
@@ -36,8 +37,9 @@ export const trafficCommands: readonly Command[] = [
       "Specific to Zabra.",
     response: {
       description:
-        "`seconds` (the period) and the totals `reads`, `writes`, `read_bytes` and `written_bytes`. The " +
-        "arrays `addresses` and `sessions` have up to 20 elements each, with `address`, the same four " +
+        "`seconds` (the period) and the totals `reads`, `writes`, `read_bytes`, `written_bytes` and `errors`, " +
+        "which has the error replies by code. The arrays `addresses`, `sessions` and `most_errors` have up to " +
+        "20 elements each, with `address`, the same " +
         "counts, and `session` for a session. To show leaks, `most_connections` lists up to 20 addresses with " +
         "their open `connections`, and `most_watches` up to 20 sessions with `session`, `address` and " +
         "`watches`. `most_ephemerals` lists up to 20 sessions of the whole ensemble with `session`, " +
