@@ -15,7 +15,7 @@ import { findHighestZxid } from "./txnLogChecks.ts";
  * writes, so the doctor must advise neither the `initialize` file nor a repair, which both accept a loss.
  */
 
-const wildcardHosts = ["0.0.0.0", "::", "0:0:0:0:0:0:0:0"];
+export const wildcardHosts = ["0.0.0.0", "::", "0:0:0:0:0:0:0:0"];
 
 const notServingCodes: ConditionCodes = [
   "starting",

@@ -1,64 +1,58 @@
-import { OpCode } from "../../../protocol/opcodes.ts";
-import { formatSizeScanPath } from "../../../protocol/records/sizeScan.ts";
-import { formatHex } from "../../../protocol/zxidAndHex.ts";
+import dns from "node:dns";
+import { promisify } from "node:util";
 import { parseConnectString } from "../../client/connectString.ts";
-import { NoAuthError, NoNodeError, SessionClosedRequireAuthError } from "../../client/errors.ts";
-import { connect } from "../../client/node/nodeClient.ts";
-import type { TlsOptions } from "../../client/node/tls.ts";
-import { getConnectFailure } from "../../client/session/connectErrors.ts";
-import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
 import { isReady } from "../../core/metrics/healthChecks.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
-import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
-import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
+import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
+import type { HealthCondition } from "../health/healthcheckCommand.ts";
 import { setProgress } from "../terminal/progress.ts";
+import { compareServers, createNote } from "./agreementChecks.ts";
 import { checkHealthConditions } from "./healthChecks.ts";
 import { queryMemberStatus, type MemberStatus } from "./memberStatus.ts";
-import { createDuplicateIdFinding, createJoinFinding, findDuplicate, findServingPeer } from "./peerChecks.ts";
-import { configPath, createNoLeaderFinding, parseMembers } from "./quorumChecks.ts";
+import {
+  createDuplicateIdFinding,
+  createJoinFinding,
+  findDuplicate,
+  findServingPeer,
+  wildcardHosts,
+} from "./peerChecks.ts";
+import { createNoLeaderFinding } from "./quorumChecks.ts";
 import type { Diagnosis, Finding, MemberRow } from "./reportFormat.ts";
-
-/** The result of querying one server. */
-interface QueryResult {
-  readonly server: string;
-  readonly error: string | null;
-  /** The membership that the server reported. Null if the server is standalone or the query failed. */
-  readonly members: QuorumConfig | null;
-  /** Whether the server responded, but wants credentials before it reveals the membership. */
-  readonly needsCredentials?: boolean;
-  /** Whether the server accepted the connection and then closed or reset it. */
-  readonly wasClosed?: boolean;
-  /** Whether the server closed the connection during the TLS handshake, or did not answer with TLS. */
-  readonly mayBePlaintext?: boolean;
-  /** False if the server is known to be ZooKeeper. */
-  readonly mayReportHealth: boolean;
-}
+import { queryServer, type QueryResult } from "./serverQuery.ts";
 
 interface QueryResults {
   readonly results: readonly QueryResult[];
-  /** The status of each server in `results`. */
-  readonly statuses: readonly MemberStatus[];
   /** The members' plaintext ports that closed a TLS handshake, in an ensemble without port unification. */
   readonly portsWithoutTls: readonly QueryResult[];
 }
 
-/** Timeout for querying one server, in ms. */
-const queryTimeoutMs = 10_000;
-const closeErrorCodes = ["CLOSED_BY_SERVER", "ECONNRESET", "EPIPE"];
+/** A client address in the membership. */
+interface MemberAddress {
+  readonly sid: bigint;
+  readonly host: string;
+  readonly port: number;
+  readonly isSecure: boolean;
+}
+
+const readOnlyCondition: HealthCondition = {
+  code: "read_only",
+  text: "read-only mode: the server has no leader",
+};
 
 /**
- * Queries running servers one at a time to check that each is healthy and that all agree on the
- * membership. Also queries any other members that have a client address in the configuration.
+ * Queries running servers one at a time to check that each is healthy and that all form one ensemble with the
+ * same settings. Also queries any other members that have a client address in the configuration.
  */
 export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<Diagnosis> {
   const name = connectionArgs.server ?? "";
   const { tls = false } = buildConnectOptions(connectionArgs);
-  const { results, statuses, portsWithoutTls } = await queryServers(connectionArgs, tls);
+  const { results, portsWithoutTls } = await queryServers(connectionArgs, tls !== false);
   const successfulResults = results.filter(({ error }) => error === null);
+  const statuses = results.map(({ status }) => status);
   const rows = statuses.map(({ row }) => row);
   const query = (address: string): Promise<MemberStatus> => queryMemberStatus(address, tls, true);
   const duplicates = await Promise.all(
@@ -68,78 +62,89 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
         : findDuplicate(id, statuses, query, async () => (await query(address)).leaderless !== undefined),
     ),
   );
+  setProgress("comparing the servers");
+  const { findings: differences, isSplit } = await compareServers(connectionArgs, successfulResults);
   const findings = [
-    ...results.flatMap((result, i) =>
-      checkServer(result, statuses[i], statuses, duplicates[i], tls !== false),
-    ),
-    ...checkMembershipAgreement(
-      successfulResults.filter(({ needsCredentials }) => needsCredentials !== true),
-    ),
-    ...noteSkippedChecks(results, statuses, portsWithoutTls),
+    ...differences,
+    ...results.flatMap((result, i) => checkServer(result, statuses, duplicates[i], tls !== false)),
+    ...noteSkippedChecks(results, portsWithoutTls),
     ...checkVersions(rows),
   ];
   const memberCount = Math.max(0, ...successfulResults.map(({ members }) => members?.servers.size ?? 0));
+  const queriedCount = new Set(
+    results.map(({ status, sessionServerId, server }) => status.row.id ?? sessionServerId ?? server),
+  ).size;
   const membersHint =
-    memberCount > results.length && findings.every(({ weight }) => weight === "note")
+    memberCount > queriedCount && findings.every(({ weight }) => weight === "note")
       ? `; specify all ${memberCount} members to compare them`
       : "";
   const state = `${successfulResults.length} of ${results.length} servers responding${membersHint}`;
   const notChecked =
-    "the configuration, the data files and the sequence counters; to check them, run zabra doctor " +
-    "<zoo.cfg> on each server's host";
-  return { name, findings, state, lockOwner: null, repair: null, members: rows, notChecked };
+    "whether the members have the same users, passwords and trust stores. To check the rest of the " +
+    "configuration, the data files and the sequence counters, run zabra doctor <zoo.cfg> on each server's host";
+  return { name, findings, state, lockOwner: null, repair: null, members: rows, isSplit, notChecked };
 }
 
 /** Queries the specified servers, and the other members that they name. */
-async function queryServers(connectionArgs: ConnectionArgs, tls: TlsOptions | false): Promise<QueryResults> {
+async function queryServers(connectionArgs: ConnectionArgs, usesTls: boolean): Promise<QueryResults> {
   const results: QueryResult[] = [];
-  const specifiedServers = new Set(parseServerList(connectionArgs.server ?? ""));
-  const servers = new Set(specifiedServers);
-  const plaintextPorts = new Set<string>();
-  for (const server of servers) {
+  const query = async (server: string, isSpecified: boolean): Promise<void> => {
     setProgress(`querying ${server}`);
-    const result = await queryServer(connectionArgs, server, specifiedServers.has(server));
-    results.push(result);
-    if (result.members === null) continue;
-    const mayLackMembers = specifiedServers.size < result.members.servers.size;
-    for (const { address, isSecure } of getClientAddresses(result.members, tls !== false)) {
+    results.push(await queryServer(connectionArgs, server, isSpecified));
+  };
+  const specifiedServers = new Set(parseServerList(connectionArgs.server ?? ""));
+  for (const server of specifiedServers) await query(server, true);
+  const plaintextPorts = new Set<string>();
+  for (const { members } of results) {
+    if (members === null) continue;
+    const addresses = getClientAddresses(members, usesTls);
+    if (!(await canResolveAny(addresses))) continue;
+    for (const { sid, host, port, isSecure } of addresses) {
+      const address = formatHostPort(host, port);
       // A plaintext port accepts TLS only with port unification, which the membership does not show.
-      if (tls !== false && !isSecure) {
-        if (!mayLackMembers) continue;
+      if (usesTls && !isSecure) {
+        if (specifiedServers.size >= members.servers.size) continue;
         plaintextPorts.add(address);
       }
-      servers.add(address);
+      if (!results.some((result) => result.server === address || isFromMember(result, sid)))
+        await query(address, false);
     }
   }
-  const statuses = await Promise.all(
-    results.map(({ server, mayReportHealth }) => queryMemberStatus(server, tls, mayReportHealth)),
-  );
   // A unified port can also close a handshake, so if any of these ports accepts TLS, all of them must.
   const usesUnification = results.some(
-    ({ server, error }, i) => plaintextPorts.has(server) && (error === null || statuses[i].row.role !== null),
+    ({ server, error, status }) => plaintextPorts.has(server) && (error === null || status.row.role !== null),
   );
-  const lacksTls = results.map(
-    ({ server, mayBePlaintext }) =>
-      !usesUnification &&
-      plaintextPorts.has(server) &&
-      !specifiedServers.has(server) &&
-      mayBePlaintext === true,
-  );
+  const lacksTls = ({ server, isSpecified, mayBePlaintext }: QueryResult): boolean =>
+    !usesUnification && plaintextPorts.has(server) && !isSpecified && mayBePlaintext === true;
   return {
-    results: results.filter((_, i) => !lacksTls[i]),
-    statuses: statuses.filter((_, i) => !lacksTls[i]),
-    portsWithoutTls: results.filter((_, i) => lacksTls[i]),
+    results: results.filter((result) => !lacksTls(result)),
+    portsWithoutTls: results.filter(lacksTls),
   };
 }
 
+/** Returns whether member `sid` has responded. Its listed address need not work from this machine then. */
+function isFromMember({ members, sessionServerId, status }: QueryResult, sid: bigint): boolean {
+  return (
+    members !== null && sessionServerId === Number(sid) && (status.row.id ?? sessionServerId) === Number(sid)
+  );
+}
+
+/** Returns false if the members' names are meant for another network, such as that of their containers. */
+function canResolveAny(addresses: readonly MemberAddress[]): Promise<boolean> {
+  return Promise.any(addresses.map(({ host }) => promisify(dns.lookup)(host, { all: true }))).then(
+    () => true,
+    () => false,
+  );
+}
+
 function checkServer(
-  { server, error, wasClosed }: QueryResult,
-  status: MemberStatus,
+  { server, error, wasClosed, status }: QueryResult,
   statuses: readonly MemberStatus[],
   duplicate: MemberRow | undefined,
   usesTls: boolean,
 ): Finding[] {
-  const conditions = status.conditions ?? [];
+  // ZooKeeper reports no conditions, but accepts the doctor's session in read-only mode.
+  const conditions = status.conditions ?? (status.row.role === "read-only" ? [readOnlyCondition] : []);
   const findings = checkHealthConditions(conditions);
   const { leaderless } = status;
   if (leaderless !== undefined) {
@@ -187,21 +192,8 @@ function checkServer(
 /** Names the servers that responded, but could not be checked completely. */
 function noteSkippedChecks(
   results: readonly QueryResult[],
-  statuses: readonly MemberStatus[],
   portsWithoutTls: readonly QueryResult[],
 ): Finding[] {
-  const createNote = (servers: readonly QueryResult[], cause: string, next: string): Finding[] =>
-    servers.length === 0
-      ? []
-      : [
-          {
-            kind: "server",
-            weight: "note",
-            cause: `${servers.map(({ server }) => server).join(", ")}: ${cause}`,
-            loss: "none",
-            next,
-          },
-        ];
   return [
     ...createNote(
       portsWithoutTls,
@@ -214,7 +206,7 @@ function noteSkippedChecks(
       "pass credentials, and list every member in --server",
     ),
     ...createNote(
-      results.filter(({ error }, i) => error === null && statuses[i].conditions === null),
+      results.filter(({ error, status }) => error === null && status.conditions === null),
       "memory, disks and certificates were not checked, because their state is not reported at this address",
       "check the server's log and metrics",
     ),
@@ -252,102 +244,13 @@ function parseServerList(connectString: string): string[] {
 }
 
 /** Returns the members' client addresses. A wildcard address is replaced with the member's quorum host. */
-function getClientAddresses(
-  members: QuorumConfig,
-  prefersTls: boolean,
-): { address: string; isSecure: boolean }[] {
+function getClientAddresses(members: QuorumConfig, prefersTls: boolean): MemberAddress[] {
   return [...members.servers.values()].flatMap((server) => {
-    const { addresses, secureClientAddress } = server;
+    const { sid, addresses, secureClientAddress } = server;
     const clientAddress = (prefersTls ? secureClientAddress : undefined) ?? server.clientAddress;
     if (clientAddress === null || clientAddress.port === 0) return [];
-    const isWildcard = ["0.0.0.0", "::", "0:0:0:0:0:0:0:0"].includes(clientAddress.host);
-    const address = formatHostPort(isWildcard ? addresses[0].host : clientAddress.host, clientAddress.port);
-    return [{ address, isSecure: clientAddress === secureClientAddress }];
+    const host = wildcardHosts.includes(clientAddress.host) ? addresses[0].host : clientAddress.host;
+    if (wildcardHosts.includes(host)) return [];
+    return [{ sid, host, port: clientAddress.port, isSecure: clientAddress === secureClientAddress }];
   });
-}
-
-/**
- * Connects to one server and reads its membership.
- *
- * @param isSpecified Whether the user listed this server. Credentials are never sent to discovered servers.
- */
-async function queryServer(
-  connectionArgs: ConnectionArgs,
-  server: string,
-  isSpecified: boolean,
-): Promise<QueryResult> {
-  const options = buildConnectOptions(connectionArgs);
-  const { tls } = options;
-  const sessionTimeoutMs = Math.min(connectionArgs.timeoutMs, queryTimeoutMs);
-  const effectiveOptions = isSpecified ? options : tls === undefined ? {} : { tls };
-  try {
-    const zk = await connect(server, { ...effectiveOptions, sessionTimeoutMs, readOnly: true });
-    try {
-      const { data } = await zk.get(configPath, { signal: AbortSignal.timeout(queryTimeoutMs) });
-      return { server, error: null, members: parseMembers(data), mayReportHealth: await hasSizeScan(zk) };
-    } finally {
-      await zk.close();
-    }
-  } catch (error) {
-    const hint = isSpecified ? "" : " (no credentials were sent; to send them, add this server to --server)";
-    const needsCredentials = error instanceof SessionClosedRequireAuthError || error instanceof NoAuthError;
-    const message = needsCredentials ? null : getErrorMessage(error) + hint;
-    const codes = (getConnectFailure(error)?.reasons ?? []).map((reason) => getErrorCode(reason) ?? "");
-    return {
-      server,
-      error: message,
-      members: null,
-      needsCredentials,
-      wasClosed: codes.some((code) => closeErrorCodes.includes(code)),
-      mayBePlaintext: codes.includes("PLAINTEXT_PORT"),
-      mayReportHealth: true,
-    };
-  }
-}
-
-/** Returns false for ZooKeeper, which would log `hlth` as a malformed request. */
-function hasSizeScan(zk: ZooKeeper): Promise<boolean> {
-  const path = formatSizeScanPath({ root: "/", cursor: 2 ** 31 - 1 });
-  const call = getSession(zk).request(OpCode.getData, "/", { path, watch: false });
-  const timer = setTimeout(() => call.fail(new Error("timed out")), queryTimeoutMs);
-  return call.reply
-    .then(
-      () => true,
-      (error: unknown) => !(error instanceof NoNodeError),
-    )
-    .finally(() => clearTimeout(timer));
-}
-
-/**
- * Reports servers that disagree on the membership. Members on the same configuration version have identical
- * configuration text.
- */
-function checkMembershipAgreement(results: readonly QueryResult[]): Finding[] {
-  const resultsByConfig = new Map<string, QueryResult[]>();
-  for (const result of results) {
-    const configText = result.members?.text ?? "";
-    resultsByConfig.set(configText, [...(resultsByConfig.get(configText) ?? []), result]);
-  }
-  if (resultsByConfig.size < 2) return [];
-  const groupDescriptions = [...resultsByConfig.values()].map((group) => {
-    const [{ members }] = group;
-    const description =
-      members === null
-        ? "(standalone)"
-        : `(${members.servers.size} members, version ${formatHex(members.version)})`;
-    return `${group.map(({ server }) => server).join(", ")} ${description}`;
-  });
-  return [
-    {
-      kind: "member",
-      weight: "todo",
-      cause: `the servers disagree on the membership: ${groupDescriptions.join("; ")}`,
-      loss:
-        "none yet, but conflicting member lists can cause a split brain in which two quorums accept " +
-        "writes independently",
-      next:
-        "put the same server.N lines in every server's zoo.cfg or dynamicConfigFile, and restart the " +
-        "servers one at a time. Add or remove only one voter per rolling restart",
-    },
-  ];
 }

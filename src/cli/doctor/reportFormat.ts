@@ -74,6 +74,8 @@ export interface Diagnosis<Next = Remedy> {
   readonly repair: RepairPlan | null;
   /** Present if the servers were examined remotely. */
   readonly members?: readonly MemberRow[];
+  /** Whether the running servers have several leaders or histories. */
+  readonly isSplit?: boolean;
   /** What this kind of examination never covers, and how to check it. */
   readonly notChecked?: string;
 }
@@ -84,7 +86,8 @@ export function formatFindingForHost(finding: Finding): Finding<string> {
 }
 
 /** Summarizes the diagnosis in one sentence. */
-export function formatVerdict({ name, findings, state, lockOwner }: Diagnosis): string {
+export function formatVerdict({ name, findings, state, lockOwner, isSplit }: Diagnosis): string {
+  if (isSplit === true) return `${name} is unhealthy: the servers do not form one ensemble.`;
   const inUseSuffix = lockOwner === null ? "" : ` The data is in use by a server${lockOwner}.`;
   const formatProblemCount = (count: number): string => (count === 1 ? "one problem" : `${count} problems`);
   const blockingFindings = findings.filter(({ weight }) => weight === "refused");

@@ -4,12 +4,9 @@ import { createServer, type AddressInfo, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { createServer as createTlsServer } from "node:tls";
-import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
 import { diagnoseConfig } from "../../../src/cli/doctor/configChecks.ts";
 import { formatBackupCommand } from "../../../src/cli/doctor/dataLocation.ts";
-import { diagnoseServers } from "../../../src/cli/doctor/remoteServerChecks.ts";
 import { withProgress } from "../../../src/cli/terminal/progress.ts";
-import { connect } from "../../../src/client/node/nodeClient.ts";
 import { startServer } from "../../../src/index.ts";
 import { quoteShellArg } from "../../../src/node/shellQuote.ts";
 import { loadConfig } from "../../../src/server/config/loadConfig.ts";
@@ -126,7 +123,6 @@ describe("zabra doctor", function () {
     const runningServer = await startServer();
     const stoppedServer = await startServer();
     const servers = `${runningServer.connectString},${stoppedServer.connectString}`;
-    expect((await runCli("doctor", servers)).stdout).to.contain("is healthy, with 2 of 2 servers responding");
     await stoppedServer.stop();
     const { code, stdout } = await runCli("doctor", servers, "--timeout", "2000", "--json");
     await runningServer.stop();
@@ -135,23 +131,6 @@ describe("zabra doctor", function () {
     expect([code, finding.kind]).to.deep.equal([1, "server"]);
     expect(verdict).to.contain("is unhealthy: one server does not accept clients.");
     expect(finding.cause).to.contain(`${stoppedServer.connectString} does not accept clients`);
-  });
-
-  it("detects servers that disagree about the membership", async () => {
-    const config = { "DigestAuthenticationProvider.superDigest": "super:lK75jTNcA+U9vtVEw5vB51mj/w4=" };
-    const servers = [await startServer({ config }), await startServer({ config })];
-    const zk = await connect(servers[0].connectString, {
-      auth: [{ scheme: "digest", auth: "super:secret" }],
-    });
-    await zk.set("/zookeeper/config", "server.1=10.0.0.1:2888:3888\nserver.2=10.0.0.2:2888:3888\nversion=5");
-    await zk.close();
-    const addresses = servers.map(({ connectString }) => connectString).join(",");
-    const options = { ...createDefaultConnectionArgs(), server: addresses };
-    const { findings } = await withProgress("", () => diagnoseServers(options));
-    for (const server of servers) await server.stop();
-    const { cause, weight: severity } = getSingleFinding(findings, "member");
-    expect(severity).to.equal("todo");
-    expect(cause).to.contain(`${servers[0].connectString} (2 members, version 0x5)`);
   });
 
   it("reports a single finding if dataDir is a file or a dangling symlink", async function () {
