@@ -14,7 +14,7 @@ import { openSession, waitForReply, type QueryResult } from "./serverQuery.ts";
 const maxSyncAttempts = 6;
 const firstRetryDelayMs = 25;
 
-export interface HistoryGroups {
+interface HistoryGroups {
   /** The servers, grouped by history. */
   readonly groups: readonly (readonly QueryResult[])[];
   readonly uncheckedServers: readonly QueryResult[];
@@ -52,7 +52,11 @@ function hasSameHistory(connectionArgs: ConnectionArgs, a: QueryResult, b: Query
     check: (zk: ZooKeeper) => Promise<boolean>,
   ): Promise<boolean> => {
     const zk = await openSession(connectionArgs, server, isSpecified);
-    return check(zk).finally(() => zk.close());
+    try {
+      return await check(zk);
+    } finally {
+      await zk.close();
+    }
   };
   return withSession(a, async (zkA) => {
     const compare = async (zkB: ZooKeeper): Promise<boolean> =>

@@ -51,7 +51,7 @@ export interface QueryResult extends SessionResult {
 }
 
 /** Timeout for one request, in ms. */
-export const queryTimeoutMs = 10_000;
+const queryTimeoutMs = 10_000;
 const closeErrorCodes = ["CLOSED_BY_SERVER", "ECONNRESET", "EPIPE"];
 
 export async function queryServer(
