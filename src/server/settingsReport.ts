@@ -10,8 +10,8 @@ type Values = Readonly<Record<string, string | number | boolean | undefined>>;
  * Returns the settings that should be equal on all members. Values are normalized, so that two spellings with
  * one effect are equal.
  *
- * Clients can read the report. Add no password, hash, user name, address or file name: say only whether such a
- * setting is set.
+ * Clients can read the report. Add no password, hash, user name, address or file name: say only whether such
+ * a setting is set.
  */
 export function buildSettingsReport(config: ServerConfig): SettingsReport {
   return {

@@ -116,7 +116,7 @@ function hasSeveralLeaders(statuses: readonly MemberStatus[]): boolean {
   );
 }
 
-/** Describes each name for which the servers have reported several values. An omitted value is no difference. */
+/** Describes each name that has several values among the servers. An omitted value is no difference. */
 function describeDifferences(observations: readonly Observation[]): string[] {
   const serversByValueByName = new Map<string, Map<string, string[]>>();
   for (const [server, values] of observations)

@@ -6,8 +6,9 @@ import type { ConnectionArgs } from "../connection/options.ts";
 import { openSession, waitForReply, type QueryResult } from "./serverQuery.ts";
 
 /*
- * Finds out whether servers share one history, and so one leader. After a sync, a server has every transaction
- * that another member had before. This holds during writes, needs no permission, and works with ZooKeeper.
+ * Finds out whether servers share one history, and so one leader. After a sync, a server has every
+ * transaction that another member had before. This holds during writes, needs no permission, and works with
+ * ZooKeeper.
  */
 
 /** A ZooKeeper leader can answer a sync before it has applied what it has committed, so a miss is retried. */
@@ -43,8 +44,8 @@ export async function groupByHistory(
 }
 
 /**
- * Returns whether each server reaches the other's zxid. Unrelated servers can have the same zxid by chance, but
- * not twice, because the second round's session is a transaction on only one of them.
+ * Returns whether each server reaches the other's zxid. Unrelated servers can have the same zxid by chance,
+ * but not twice, because the second round's session is a transaction on only one of them.
  */
 function hasSameHistory(connectionArgs: ConnectionArgs, a: QueryResult, b: QueryResult): Promise<boolean> {
   const withSession = async (

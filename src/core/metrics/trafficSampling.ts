@@ -39,8 +39,8 @@ export class LoadCounts {
   }
 
   /**
-   * The score used to rank entries: the number of requests plus the number of bytes in units of 4 KiB. A failed
-   * request counts twice. Errors are sampled separately, so an entry may have only errors.
+   * The score used to rank entries: the number of requests plus the number of bytes in units of 4 KiB. A
+   * failed request counts twice. Errors are sampled separately, so an entry may have only errors.
    */
   get load(): number {
     return (

@@ -83,7 +83,7 @@ export class ErrorRecorder {
     });
   }
 
-  /** Records the reply to a failed write. A multi counts once, with the error of the operation that failed. */
+  /** Records the reply to a failed write. A multi counts once, with the error of its failed operation. */
   recordWrite(connection: ClientConnection, proposal: Proposal, err: number): void {
     const { op, requestType } = proposal;
     const body = proposal.requestBody ?? proposal.retainedRequest?.body;
