@@ -455,7 +455,7 @@ export const commandTopics: Readonly<
       rows: [
         ["zoo.cfg", "checks the configuration, certificates, ports, members and data (most thorough)"],
         ["dataDir", "checks only the data"],
-        ["host:port", "checks whether running servers respond and agree on the membership"],
+        ["host:port", "checks that running servers form one ensemble with equal settings"],
       ],
     },
     examples: [
