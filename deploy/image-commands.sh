@@ -19,6 +19,7 @@ run_shell() {
     printf '%s\n' "$properties" >"$file"
     set -- -client-configuration "$file" "$@"
   fi
+  export ZABRA_SHELL_PROGRAM=zookeeper-shell
   CLIENT_JVMFLAGS="${KAFKA_OPTS:-} ${CLIENT_JVMFLAGS:-}" zkCli.sh -server "$server" "$@"
 }
 

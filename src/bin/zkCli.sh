@@ -19,4 +19,5 @@ ZOOBINDIR=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=src/bin/env.sh
 . "$package/env.sh"
 
+export ZABRA_SHELL_PROGRAM="${ZABRA_SHELL_PROGRAM:-zkCli.sh}"
 exec "$ZABRA_PROGRAM" shell "$@"

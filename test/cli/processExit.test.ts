@@ -40,7 +40,7 @@ describe("the CLI process", () => {
     await new Promise<void>((resolve) =>
       child.stdout.on("data", (chunk: Buffer) => {
         stdout += chunk.toString();
-        if (stdout.includes("JLine support is disabled")) resolve();
+        if (stdout.includes(") 10] ")) resolve();
       }),
     );
     expect((await text(child.stderr)).match(/y{100000}\n/g)).to.have.length(10);

@@ -141,19 +141,22 @@ function stripQuotes(token: string): string {
   return /^"[^"]*"$/.test(token) ? token.slice(1, -1) : token;
 }
 
-/** Returns true for an option of the shell itself, such as `--server`. */
-function isShellOption(token: string): boolean {
-  const name = token.replace(/^--?|=.*/gs, "").replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
-  return token.startsWith("-") && name.length > 1 && Object.hasOwn(commands.shell.options, name);
-}
-
-function describeMisplacedOption(token: string): string {
-  return `${token} is an option of the shell, so put it before the command`;
+/**
+ * Throws if a command has an option of the shell itself before any `--`. Ignoring `--server` would run the
+ * command on another server than the intended one.
+ */
+export function rejectMisplacedOption(tokens: readonly string[]): void {
+  for (const token of tokens) {
+    if (token === "--") break;
+    const name = /^--?([\w-]{2,})(?:=|$)/.exec(token)?.[1] ?? "";
+    const key = name.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
+    if (Object.hasOwn(commands.shell.options, key))
+      throw new CliError(`${token} is an option of the shell, so put it before the command`);
+  }
 }
 
 function createUnknownOptionError(token: string): CliError {
-  const hint = isShellOption(token) ? `\n${describeMisplacedOption(token)}` : "";
-  return createCommonsCliError("UnrecognizedOptionException", `Unrecognized option: ${token}${hint}`);
+  return createCommonsCliError("UnrecognizedOptionException", `Unrecognized option: ${token}`);
 }
 
 function createCommonsCliError(name: string, message: string): CliError {
@@ -203,6 +206,7 @@ export async function runCommand(
   context: CommandContext,
 ): Promise<void> {
   const { optionSpec = {}, minArgs = 0, maxArgs = Infinity, argsUsed = Infinity, watchUsage } = command;
+  rejectMisplacedOption(args);
   let parsedArgs =
     command.hasNoOptions === true
       ? { args, options: new Map<string, string>() }
@@ -210,9 +214,7 @@ export async function runCommand(
   if (parsedArgs.args.length < minArgs || parsedArgs.args.length > maxArgs)
     throw createUsageError(name, command);
   const extraArgs = parsedArgs.args.slice(argsUsed);
-  // Ignoring --server would run the command on another server than the intended one.
-  const misplacedOption = extraArgs.find(isShellOption);
-  if (misplacedOption !== undefined) throw new CliError(describeMisplacedOption(misplacedOption));
+  rejectMisplacedOption(extraArgs);
   if (context.output.isInteractive && extraArgs.length > 0)
     throw new CliError(
       `too many arguments for ${name}: ${extraArgs.join(" ")}. The command was not run; quote text that ` +

@@ -5,10 +5,12 @@ import { colorize, type Color } from "../terminal/colors.ts";
 export interface OutputOptions {
   readonly writeStdout: (text: string) => void;
   readonly writeStderr: (text: string) => void;
-  /** True in interactive mode, where control characters are escaped and errors use friendlier messages. */
+  /** True in interactive mode, which has friendlier messages and stricter rules than zkCli. */
   readonly isInteractive: boolean;
-  /** True to leave results unescaped even in interactive mode, because a program reads them. */
-  readonly isVerbatim?: boolean;
+  /** True to leave control characters in results unescaped, because a program reads them. */
+  readonly isVerbatim: boolean;
+  /** The same for standard error. */
+  readonly isStderrVerbatim?: boolean;
   /** True if the terminal supports colors. */
   readonly hasColor: boolean;
   /** True with --json, which prints each result as one line of JSON. */
@@ -30,13 +32,11 @@ export class CommandExit extends Error {
 /** Writes the output of shell commands. */
 export class ShellOutput {
   readonly #options: OutputOptions;
-  readonly #shouldEscape: boolean;
   /** True once a result has omitted znodes that the session may not read. */
   hasSkippedZnodes = false;
 
   constructor(options: OutputOptions) {
     this.#options = options;
-    this.#shouldEscape = options.isInteractive && options.isVerbatim !== true;
   }
 
   get isInteractive(): boolean {
@@ -61,7 +61,7 @@ export class ShellOutput {
 
   /** Writes text without appending a newline. */
   write(text: string): void {
-    this.#options.writeStdout(this.#shouldEscape ? escapeInvisible(text, "\n\t") : text);
+    this.#options.writeStdout(this.#options.isVerbatim ? text : escapeInvisible(text, "\n\t"));
   }
 
   /**
@@ -74,13 +74,10 @@ export class ShellOutput {
     else this.#options.writeStdout(`${formatLine()}\n`);
   }
 
-  /**
-   * Prepares text for `printStyledResult`: escapes it in interactive mode, and colorizes it if colors are
-   * enabled.
-   */
+  /** Escapes and colorizes text for `printStyledResult`, as far as the output calls for either. */
   colorize(color: Color | null, text: string): string {
     if (color !== null && this.#options.hasColor) return colorize(color, text);
-    return this.#shouldEscape ? escapeInvisible(text) : text;
+    return this.#options.isVerbatim ? text : escapeInvisible(text);
   }
 
   /** Warns that the result omits znodes that the session may not read. */
@@ -93,7 +90,7 @@ export class ShellOutput {
   warn(text: string): void {
     const lines = this.#options.isInteractive
       ? text.split("\n").map((line) => this.colorize("red", escapeInvisible(line)))
-      : [text];
+      : [this.#options.isStderrVerbatim === true ? text : escapeInvisible(text, "\n\t")];
     this.#options.writeStderr(`${lines.join("\n")}\n`);
   }
 }

@@ -4,6 +4,7 @@ import { ZooKeeperError } from "../../client/errors.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { getChildPath, getParentPath } from "../../util/znodePaths.ts";
+import type { ShellStreams } from "./command.ts";
 import { HistoryFile, HistorySearch } from "./history.ts";
 import { extraCommands, getCommandNames, zkCliCommands, type ShellInterpreter } from "./interpreter.ts";
 import type { ShellSession } from "./session.ts";
@@ -44,36 +45,40 @@ async function listChildPaths(token: string, session: ShellSession): Promise<str
   }
 }
 
-/** Runs commands interactively or from a script. */
+/**
+ * Runs commands from a terminal or a script.
+ *
+ * @param hasJLine False to imitate zkCli without JLine, as Kafka starts it, which prints no prompts.
+ */
 export function runRepl(
   shell: ShellInterpreter,
-  stdin: NodeJS.ReadableStream,
-  stdout: NodeJS.WritableStream,
+  { stdin, stdout }: ShellStreams,
+  hasJLine: boolean,
 ): Promise<void> {
-  const isTerminal = shell.output.isInteractive && stdin instanceof ReadStream;
-  return isTerminal ? runInteractive(shell, stdin, stdout) : runScript(shell, stdin);
+  const { output } = shell;
+  if (!output.isInteractive)
+    output.printLine(`Welcome to ZooKeeper!\nJLine support is ${hasJLine ? "enabled" : "disabled"}`);
+  return stdout.isTTY === true && stdin instanceof ReadStream && hasJLine
+    ? runInteractive(shell, stdin, stdout)
+    : runScript(shell, stdin, hasJLine && !output.isInteractive && !output.isJson);
 }
 
-/** Runs the lines of a script, printing the same banners and prompts as zkCli. */
-async function runScript(shell: ShellInterpreter, stdin: NodeJS.ReadableStream): Promise<void> {
+async function runScript(
+  shell: ShellInterpreter,
+  stdin: NodeJS.ReadableStream,
+  hasPrompts: boolean,
+): Promise<void> {
   const { session, output } = shell;
-  const printPrompt = (): void => {
-    if (!output.isInteractive && !output.isJson) output.write(shell.prompt);
-  };
-  if (!output.isInteractive) output.printLine("Welcome to ZooKeeper!\nJLine support is enabled");
   // Ignore connection errors here, because every command that needs the session reports them.
   await session.getClient().catch((error: unknown) => {
     if (!(error instanceof ZooKeeperError)) throw error;
   });
   const { signal } = new AbortController();
-  printPrompt();
+  if (hasPrompts) output.write(shell.prompt);
   for await (const line of createInterface({ input: stdin, crlfDelay: Infinity })) {
     await shell.runLine(line, signal);
-    printPrompt();
+    if (hasPrompts) output.write(shell.prompt);
   }
-  // zkCli prints this line after its last prompt. The line also ensures that any subsequent output starts on
-  // a new line.
-  if (!output.isInteractive) output.printLine("JLine support is disabled");
 }
 
 /** Prompts for commands on the terminal until the user exits the shell. */

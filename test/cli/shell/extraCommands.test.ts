@@ -15,7 +15,6 @@ async function runCommands(
   );
   return (normalizeShellResult(result).out + result.err)
     .replace(/^Welcome.*\n.*\n/, "")
-    .replace("JLine support is disabled\n", "")
     .replace(/\[zk: .*?\(\w+\) \d+\] /g, "");
 }
 
@@ -33,9 +32,10 @@ describe("zabra shell", () => {
   });
 
   it("explains that an option of the shell must precede the command", async () => {
-    expect(await runCommands(server, ["get /a --server zk1"])).to.include(
-      "Unrecognized option: --server\n--server is an option of the shell, so put it before the command",
-    );
+    const message = "--server is an option of the shell, so put it before the command\n";
+    expect(await runCommands(server, ["get /a --server zk1"])).to.equal(message);
+    const args = ["-waitforconnection", "-server", server.connectString, "ls", "/", "--server", "zk1"];
+    expect(await runShellInProcess(args)).to.deep.include({ code: 1, out: "", err: message });
   });
 
   it("does not run a command whose unused arguments contain an option of the shell", async () => {
@@ -101,11 +101,6 @@ describe("zabra shell", () => {
       else process.env["VISUAL"] = VISUAL;
     }
     await runCommands(server, ["delete /edited"]);
-  });
-
-  it("ends the output of a piped script with a newline, as zkCli does", async () => {
-    const { out } = await runShellInProcess(["-server", server.connectString], "ls /a/x\n");
-    expect(out).to.match(/\) 0\] \[\]\n\[zk: .*\) 1\] JLine support is disabled\n$/);
   });
 
   it("prints each result as one line of JSON with --json", async () => {
