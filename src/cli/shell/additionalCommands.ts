@@ -81,45 +81,42 @@ export const treeCommand: ShellCommand = {
   usage: "[-L depth] [path]",
   optionSpec: { values: ["L"] },
   maxArgs: 1,
-  async run(context, { args: [path = "/"], options }) {
+  async run({ session, output, signal }, { args: [root = "/"], options }) {
     const depth = getPositiveOption(options, "L", "depth") ?? Infinity;
-    const client = await context.session.getClient();
-    const { names } = await client.getChildren(path);
-    context.output.printStyledResult({ path }, () => context.output.colorize("blue", path));
-    await printSubtree(context, client, { path, names, indent: "", depth });
+    const client = await session.getClient();
+    const levels: TreeLevel[] = [];
+    const enter = (path: string, names: readonly string[], indent: string): void => {
+      const isLastLevel = levels.length + 1 >= depth;
+      const children = loadInOrder(names, async (name) =>
+        isLastLevel ? [] : tryGetChildren(client, output, getChildPath(path, name)),
+      );
+      levels.push({ path, indent, lastName: names.at(-1), children });
+    };
+    enter(root, (await client.getChildren(root)).names, "");
+    output.printStyledResult({ path: root }, () => output.colorize("blue", root));
+    for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
+      const next = await level.children.next();
+      signal.throwIfAborted();
+      if (next.done === true) {
+        levels.pop();
+        continue;
+      }
+      const [name, childNames] = next.value;
+      const [path, isLast] = [getChildPath(level.path, name), name === level.lastName];
+      const prefix = level.indent + (isLast ? "└── " : "├── ");
+      output.printStyledResult({ path }, () => output.colorize("dim", prefix) + output.colorize(null, name));
+      if (childNames.length > 0) enter(path, childNames, level.indent + (isLast ? "    " : "│   "));
+    }
   },
 };
 
-interface TreeBranch {
+/** A znode whose children `tree` is printing. */
+interface TreeLevel {
   readonly path: string;
-  readonly names: readonly string[];
   readonly indent: string;
-  readonly depth: number;
-}
-
-async function printSubtree(context: CommandContext, client: RawClient, branch: TreeBranch): Promise<void> {
-  const { path, names, indent, depth } = branch;
-  const { output, signal } = context;
-  const listChildNames = async (name: string): Promise<readonly string[]> =>
-    depth > 1 ? tryGetChildren(client, output, getChildPath(path, name)) : [];
-  const lastName = names.at(-1);
-  for await (const [name, childNames] of loadInOrder(names, listChildNames)) {
-    signal.throwIfAborted();
-    const connector = name === lastName ? "└── " : "├── ";
-    const znodePath = getChildPath(path, name);
-    output.printStyledResult(
-      { path: znodePath },
-      () => output.colorize("dim", indent + connector) + output.colorize(null, name),
-    );
-    const childIndent = indent + (name === lastName ? "    " : "│   ");
-    if (childNames.length > 0)
-      await printSubtree(context, client, {
-        path: znodePath,
-        names: childNames,
-        indent: childIndent,
-        depth: depth - 1,
-      });
-  }
+  readonly lastName: string | undefined;
+  /** Yields the name of each remaining child, and the names of that child's children. */
+  readonly children: AsyncIterator<[string, readonly string[]]>;
 }
 
 /** Converts a glob with `*` and `?` to a regular expression. */

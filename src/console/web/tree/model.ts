@@ -39,8 +39,9 @@ export class TreeModel {
 
   /** The number of rows, including the root. */
   get rowCount(): number {
-    const root = this.#expandedNodes.get("/");
-    return 1 + (root === undefined ? 0 : countDescendantRows(root));
+    let count = 1;
+    for (const { startIndex, endIndex } of this.#generateRuns()) count += endIndex - startIndex;
+    return count;
   }
 
   /** The paths of the expanded znodes, parents first. */
@@ -79,8 +80,11 @@ export class TreeModel {
   collapse(path: string): void {
     const node = this.#expandedNodes.get(path);
     if (node === undefined) return;
-    for (const child of node.expandedChildren.values()) this.collapse(child.path);
-    this.#expandedNodes.delete(path);
+    const subtree = [node];
+    for (const { path: nodePath, expandedChildren } of subtree) {
+      this.#expandedNodes.delete(nodePath);
+      for (const child of expandedChildren.values()) subtree.push(child);
+    }
     this.#expandedNodes.get(getParentPath(path))?.expandedChildren.delete(getBasename(path));
   }
 
@@ -110,71 +114,69 @@ export class TreeModel {
         isExpanded: !!root,
         isNew: false,
       });
-    return root === undefined ? rows : [...rows, ...generateRows(root, 1, fromIndex, toIndex)];
+    for (const { node, startIndex, endIndex, offset } of this.#generateRuns()) {
+      const { path, depth, childNames, newNames, expandedChildren } = node;
+      for (let i = Math.max(startIndex, fromIndex - offset); i < endIndex && offset + i < toIndex; i++)
+        rows.push({
+          path: getChildPath(path, childNames[i]),
+          name: childNames[i],
+          depth: depth + 1,
+          position: i + 1,
+          siblingCount: childNames.length,
+          isExpanded: expandedChildren.has(childNames[i]),
+          isNew: newNames.has(childNames[i]),
+        });
+    }
+    return rows;
   }
 
   /** Returns the index of a znode's row, or -1 if it has no row. */
   indexOf(path: string): number {
     if (path === "/") return 0;
-    const node = this.#expandedNodes.get(getParentPath(path));
-    const childIndex = node === undefined ? -1 : indexOfName(node.childNames, getBasename(path));
-    if (node === undefined || childIndex === -1) return -1;
-    let index = this.indexOf(node.path) + 1 + childIndex;
-    for (const [name, child] of node.expandedChildren)
-      if (indexOfName(node.childNames, name) < childIndex) index += countDescendantRows(child);
-    return index;
+    const parent = this.#expandedNodes.get(getParentPath(path));
+    const childIndex = indexOfName(parent?.childNames ?? [], getBasename(path));
+    if (childIndex === -1) return -1;
+    for (const { node, endIndex, offset } of this.#generateRuns())
+      if (node === parent && childIndex < endIndex) return offset + childIndex;
+    return -1;
+  }
+
+  /** Yields all rows below the root, from top to bottom. Each expanded child ends a run of its parent. */
+  *#generateRuns(): Generator<SiblingRun & { readonly offset: number }> {
+    const root = this.#expandedNodes.get("/");
+    const stack = root === undefined ? [] : splitIntoRuns(root);
+    let rowIndex = 1;
+    for (let run = stack.pop(); run !== undefined; run = stack.pop()) {
+      // Child `i` is at row index `offset + i`.
+      yield { ...run, offset: rowIndex - run.startIndex };
+      rowIndex += run.endIndex - run.startIndex;
+      if (run.lastChild !== undefined) for (const next of splitIntoRuns(run.lastChild)) stack.push(next);
+    }
   }
 }
 
-/**
- * Yields a node's descendant rows from index `fromIndex` (inclusive) to `toIndex` (exclusive).
- * `firstRowIndex` is the row index of the node's first child.
- */
-function* generateRows(
-  node: ExpandedNode,
-  firstRowIndex: number,
-  fromIndex: number,
-  toIndex: number,
-): Generator<TreeRow> {
-  const { path, depth, childNames, newNames, expandedChildren } = node;
-  const sortedChildren = Array.from(expandedChildren, ([name, child]) => ({
-    childIndex: indexOfName(childNames, name),
-    child,
+/** The children of `node` from `startIndex` (inclusive) to `endIndex` (exclusive), which have adjacent rows. */
+interface SiblingRun {
+  readonly node: ExpandedNode;
+  readonly startIndex: number;
+  readonly endIndex: number;
+  /** The last of these children, if it is expanded. */
+  readonly lastChild?: ExpandedNode;
+}
+
+/** Returns the runs of a node's children, last first. */
+function splitIntoRuns(node: ExpandedNode): SiblingRun[] {
+  const ends = Array.from(node.expandedChildren, ([name, lastChild]) => ({
+    endIndex: indexOfName(node.childNames, name) + 1,
+    lastChild,
   }))
-    .filter(({ childIndex }) => childIndex !== -1)
-    .sort((a, b) => a.childIndex - b.childIndex);
-  // Child `i` is at row index `offset + i`. Each expanded child shifts the rows after it.
-  let offset = firstRowIndex;
-  let firstChildIndex = 0;
-  for (const { childIndex: lastChildIndex, child } of [
-    ...sortedChildren,
-    { childIndex: childNames.length - 1, child: null },
-  ]) {
-    for (
-      let i = Math.max(firstChildIndex, fromIndex - offset);
-      i <= lastChildIndex && offset + i < toIndex;
-      i++
-    )
-      yield {
-        path: getChildPath(path, childNames[i]),
-        name: childNames[i],
-        depth: depth + 1,
-        position: i + 1,
-        siblingCount: childNames.length,
-        isExpanded: expandedChildren.has(childNames[i]),
-        isNew: newNames.has(childNames[i]),
-      };
-    if (child === null) return;
-    firstChildIndex = lastChildIndex + 1;
-    yield* generateRows(child, offset + firstChildIndex, fromIndex, toIndex);
-    offset += countDescendantRows(child);
-  }
-}
-
-function countDescendantRows({ childNames, expandedChildren }: ExpandedNode): number {
-  let count = childNames.length;
-  for (const child of expandedChildren.values()) count += countDescendantRows(child);
-  return count;
+    .filter(({ endIndex }) => endIndex > 0)
+    .sort((a, b) => b.endIndex - a.endIndex);
+  return [{ endIndex: node.childNames.length }, ...ends].map((end, i) => ({
+    ...end,
+    node,
+    startIndex: ends.at(i)?.endIndex ?? 0,
+  }));
 }
 
 /** Returns the index of a name in a sorted list, or -1. */

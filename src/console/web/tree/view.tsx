@@ -142,9 +142,10 @@ function ZnodeTree(): JSX.Element {
 
 /** Returns the row for `path` or, if that znode is hidden or deleted, the row of its nearest ancestor. */
 function findActiveRow(path: string): TreeRow {
-  const index = tree.indexOf(path);
-  const [row] = index === -1 ? [] : tree.getRows(index, index + 1);
-  return row ?? findActiveRow(getParentPath(path));
+  let visiblePath = path;
+  while (tree.indexOf(visiblePath) === -1) visiblePath = getParentPath(visiblePath);
+  const index = tree.indexOf(visiblePath);
+  return tree.getRows(index, index + 1)[0];
 }
 
 /** Shows the znode tree and a pane with the current znode's details. */

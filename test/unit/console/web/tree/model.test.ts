@@ -46,6 +46,24 @@ describe("TreeModel", () => {
     expect(tree.indexOf("/b/x")).to.equal(-1);
   });
 
+  it("handles 20,000 expanded levels", () => {
+    const [tree, depth] = [new TreeModel(), 20_000];
+    const deepestPath = "/a".repeat(depth);
+    for (let level = 0; level < depth; level++) {
+      const path = deepestPath.slice(0, 2 * level) || "/";
+      tree.expand(path);
+      tree.setChildren(path, ["a", "b"]);
+    }
+    expect([tree.rowCount, tree.indexOf(deepestPath), tree.indexOf("/b")]).to.deep.equal([
+      2 * depth + 1,
+      depth,
+      2 * depth,
+    ]);
+    expect(getRowPaths(tree, depth, depth + 2)).to.deep.equal([deepestPath, `${deepestPath.slice(0, -1)}b`]);
+    tree.collapse("/a");
+    expect(tree.expandedPaths).to.deep.equal(["/"]);
+  });
+
   it("collapses a znode together with its descendants", () => {
     const tree = createExpandedTree();
     tree.expand("/b/x");
