@@ -3,7 +3,7 @@ import { posix } from "node:path";
 
 /*
  * Node's `process.constrainedMemory()` is unsuitable as a limit: it returns a reservation (v1's soft limit)
- * or v2's `memory.high` if that is lower, and it ignores the parent cgroups.
+ * if that is lower, and it ignores the parent cgroups.
  */
 
 /** Returns a file's contents, or an empty string if the file cannot be read. */
@@ -18,7 +18,7 @@ function readSystemFile(path: string): string {
   }
 }
 
-/** Returns the smallest hard memory limit of this process's cgroup and its parents, or Infinity. */
+/** Returns the smallest memory limit of this process's cgroup and its parents, or Infinity. */
 export function readCgroupMemoryLimitBytes(readFile: ReadFile = readSystemFile): number {
   const membership = readFile("/proc/self/cgroup");
   // A host with both versions has its memory controller in v1.
@@ -28,7 +28,8 @@ export function readCgroupMemoryLimitBytes(readFile: ReadFile = readSystemFile):
   const mountPoint = v1Path === undefined ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
   const limits = listVisibleCgroups(cgroupPath, mountPoint, readFile).flatMap((dir) =>
     v1Path === undefined
-      ? [readFile(`${dir}/memory.max`)]
+      ? // Above memory.high, the kernel throttles the process until it stalls.
+        [readFile(`${dir}/memory.max`), readFile(`${dir}/memory.high`)]
       : [
           readFile(`${dir}/memory.limit_in_bytes`),
           // This value includes the parents that are not visible, such as an ECS task.

@@ -19,9 +19,14 @@ describe("the cgroup memory limit", () => {
         2000,
       ],
       [
-        "ignores memory.high in v2",
+        "is memory.high in v2 if that is lower",
         { [membership]: "0::/", [`${v2}/memory.max`]: "2000", [`${v2}/memory.high`]: "100" },
-        2000,
+        100,
+      ],
+      [
+        "includes the memory.high of a parent in v2",
+        { [membership]: "0::/a/b", [`${v2}/a/memory.high`]: "100", [`${v2}/a/b/memory.high`]: "max" },
+        100,
       ],
       [
         "is the smallest limit of the parents in v2",
