@@ -97,7 +97,7 @@ cases = [
 open(os.path.join(home, "zoo.cfg"), "w").close()
 
 shells = {
-    "bash": (["--norc", "--noprofile"], "source <(zabra completion bash)"),
+    "bash": (["--norc", "--noprofile"], 'eval "$(zabra completion bash)"'),
     "zsh": (["-f"], "bindkey -e; autoload compinit; compinit -u -D; source <(zabra completion zsh)"),
     "fish": ([], "set fish_autosuggestion_enabled 0; zabra completion fish | source"),
 }

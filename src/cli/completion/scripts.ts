@@ -4,7 +4,7 @@
  * command line or the response, because znode names are untrusted.
  */
 
-const bash = String.raw`# Tab completion for zabra. Load it with: source <(zabra completion bash)
+const bash = String.raw`# Tab completion for zabra. Load it with: eval "$(zabra completion bash)"
 _zabra() {
   local kind candidate
   COMPREPLY=()
