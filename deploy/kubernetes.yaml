@@ -97,7 +97,7 @@ metadata:
 spec:
   serviceName: zookeeper-members
   replicas: 3
-  # A server without a quorum never becomes ready, so start all pods at once. Updates still replace one at a time.
+  # A server without a quorum never becomes ready, so start all pods at once. Updates replace ready pods one by one.
   podManagementPolicy: Parallel
   updateStrategy: { type: RollingUpdate }
   selector:

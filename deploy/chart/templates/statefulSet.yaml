@@ -39,7 +39,7 @@ spec:
   {{- with .Values.minReadySeconds }}
   minReadySeconds: {{ . }}
   {{- end }}
-  # A server without a quorum never becomes ready, so start all pods at once. Updates still replace one at a time.
+  # A server without a quorum never becomes ready, so start all pods at once. Updates replace ready pods one by one.
   podManagementPolicy: Parallel
   {{- if eq ((.Values.updateStrategy).type | default "") "OnDelete" }}
   updateStrategy: { type: OnDelete }
