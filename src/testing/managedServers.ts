@@ -20,6 +20,7 @@ import * as diskBackend from "../server/disk/diskBackend.ts";
 import { createDelegatingLog } from "../server/log/embeddedLogger.ts";
 import { LOG_LEVELS, parseLogLevel } from "../server/log/levels.ts";
 import type { Log } from "../server/log/logger.ts";
+import { isTlsEnabled } from "../server/net/clientTlsStores.ts";
 import { Server } from "../server/server.ts";
 import { getErrorCode, getErrorMessage, isError } from "../util/errorInspection.ts";
 import { escapeInvisible } from "../util/escapeInvisible.ts";
@@ -68,7 +69,11 @@ async function handleRequest(request: URLSearchParams, serverById: Map<string, S
     await server?.stop().catch(() => server.closed);
     return "";
   }
-  const loaded = loadJvmConfig(readFields(request, "config:"), readFields(request, "property:"));
+  const [settings, properties] = [readFields(request, "config:"), readFields(request, "property:")];
+  // Clients read the same revocation properties, so these apply only to a server with a TLS port.
+  const plaintextProperties = [...properties].filter(([key]) => !/^zookeeper\.ssl\.(crl|ocsp)$/.test(key));
+  let loaded = loadJvmConfig(settings, new Map(plaintextProperties));
+  if (isTlsEnabled(loaded.config)) loaded = loadJvmConfig(settings, properties);
   let name = "zabra";
   const printMessage = (level: string, message: string): void =>
     void process.stdout.write(`${name}: ${level}: ${escapeInvisible(message)}\n`);

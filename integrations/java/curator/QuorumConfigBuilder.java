@@ -8,8 +8,6 @@ import java.util.Properties;
 
 /** Derives the zoo.cfg settings of each member, with the interface and the defaults of Curator's class. */
 public class QuorumConfigBuilder implements Closeable {
-  private static final int DEFAULT_TICK_TIME_MS = 1000;
-
   private final List<InstanceSpec> specs;
   private final boolean isFromRandom;
 
@@ -49,7 +47,8 @@ public class QuorumConfigBuilder implements Closeable {
     Properties config = new Properties();
     config.put("dataDir", spec.getDataDirectory().getCanonicalPath());
     config.put("clientPort", String.valueOf(instancePort));
-    config.put("tickTime", String.valueOf(spec.getTickTime() < 0 ? DEFAULT_TICK_TIME_MS : spec.getTickTime()));
+    int defaultTickTimeMs = Math.max(1, new Timing().milliseconds() / 10);
+    config.put("tickTime", String.valueOf(spec.getTickTime() < 0 ? defaultTickTimeMs : spec.getTickTime()));
     config.put("minSessionTimeout", config.get("tickTime"));
     config.put("initLimit", "10");
     config.put("syncLimit", "5");

@@ -2,6 +2,8 @@ package zabra;
 
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Collection;
 import java.util.Properties;
 
@@ -16,6 +18,9 @@ public class TestingZooKeeperServer implements Closeable {
   /** Null unless the server is running. */
   private ManagedServer server;
   private int port;
+  /** The data directory of the latest start, or null before the first start and for a standalone server. */
+  private Path memberDirectory;
+  private boolean hasSynchronized;
 
   public TestingZooKeeperServer(QuorumConfigBuilder configBuilder) {
     this(configBuilder, 0);
@@ -54,11 +59,27 @@ public class TestingZooKeeperServer implements Closeable {
       // As in Curator, an election disconnects all clients. Tests of connection state listeners wait for that.
       config.putIfAbsent("zabra.keepConnections", System.getProperty("zookeeper.zabra.keepConnections", "false"));
       addStaticSettings(config);
+      if (configBuilder.size() > 1) memberDirectory = Path.of(config.get("dataDir").toString().trim());
+      recordSynchronization();
+      if (memberDirectory != null && !hasSynchronized) {
+        // Without this file, a new member looks like one with a replaced disk, and waits for all other voters.
+        Files.write(Files.createDirectories(memberDirectory).resolve("initialize"), new byte[0]);
+      }
       server = ManagedServer.start(config);
     } catch (IOException error) {
       throw new FailedServerStartException(error);
     }
     port = server.getPort();
+  }
+
+  /** Remembers whether the member has ever synchronized with a leader. Until then, it has no data to lose. */
+  private void recordSynchronization() {
+    if (memberDirectory == null) return;
+    try {
+      hasSynchronized |= !Files.readString(memberDirectory.resolve("version-2/currentEpoch")).trim().equals("0");
+    } catch (IOException missing) {
+      // The member is new, or the test has emptied its directory.
+    }
   }
 
   /**
@@ -101,6 +122,7 @@ public class TestingZooKeeperServer implements Closeable {
   private void stopServer() {
     if (server != null) server.stop();
     server = null;
+    recordSynchronization();
   }
 
   /** Stops the server, and deletes its data if the spec says so. Has no effect before the first start. */

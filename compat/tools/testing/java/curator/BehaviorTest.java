@@ -40,6 +40,7 @@ import zabra.InstanceSpec;
 import zabra.KillSession;
 import zabra.TestingCluster;
 import zabra.TestingServer;
+import zabra.TestingZooKeeperServer;
 import zabra.Timing;
 
 /** The behavior that Zabra's classes share with Curator's. `run --control` runs these tests on Curator. */
@@ -146,6 +147,19 @@ class BehaviorTest extends Clients {
   void reportsAnInvalidSetting() {
     InstanceSpec spec = new InstanceSpec(null, -1, -1, -1, true, -1, -1, -1, Map.of("tickTime", "often"));
     assertThrows(FailedServerStartException.class, () -> new TestingServer(spec, true));
+  }
+
+  @Test
+  void scalesTheTickWithTimingMultiple() throws Exception {
+    setProperty("timing-multiple", "3");
+    assertContainsLines(send(closeLater(new TestingServer()).getPort(), "conf"), "tickTime=3000");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"zookeeper.ssl.crl", "zookeeper.ssl.ocsp"})
+  void startsWithoutTlsDespiteAClientsRevocationCheck(String name) throws Exception {
+    setProperty(name, "true");
+    create(connect(closeLater(new TestingServer()).getConnectString()), "/a");
   }
 
   @Test
@@ -258,6 +272,23 @@ class BehaviorTest extends Clients {
     InstanceSpec stranger = InstanceSpec.newInstanceSpec();
     assertFalse(cluster.killServer(stranger) || cluster.restartServer(stranger));
     assertNull(new TestingCluster(stranger).findConnectionInstance(client));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void electsALeaderWithAMemberThatHasNotSynchronized(boolean wasKilledAfterItsStart) throws Exception {
+    List<TestingZooKeeperServer> members = closeLater(new TestingCluster(3)).getServers();
+    if (wasKilledAfterItsStart) {
+      members.get(2).start();
+      members.get(2).kill();
+    }
+    members.get(0).start();
+    members.get(1).start();
+    create(connect(members.get(0).getInstanceSpec().getConnectString()), "/a");
+    members.get(1).kill();
+    if (wasKilledAfterItsStart) members.get(2).restart();
+    else members.get(2).start();
+    assertNotNull(connect(members.get(2).getInstanceSpec().getConnectString()).exists("/a", false));
   }
 
   @Test
