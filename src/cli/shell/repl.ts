@@ -7,6 +7,7 @@ import { getChildPath, getParentPath } from "../../util/znodePaths.ts";
 import type { ShellStreams } from "./command.ts";
 import { HistoryFile, HistorySearch } from "./history.ts";
 import { extraCommands, getCommandNames, zkCliCommands, type ShellInterpreter } from "./interpreter.ts";
+import { readScriptLines } from "./scriptLines.ts";
 import type { ShellSession } from "./session.ts";
 
 /** Maximum number of completions, to avoid flooding the terminal. */
@@ -75,7 +76,7 @@ async function runScript(
   });
   const { signal } = new AbortController();
   if (hasPrompts) output.write(shell.prompt);
-  for await (const line of createInterface({ input: stdin, crlfDelay: Infinity })) {
+  for await (const line of readScriptLines(stdin)) {
     await shell.runLine(line, signal);
     if (hasPrompts) output.write(shell.prompt);
   }
