@@ -113,9 +113,9 @@ export class ShellInterpreter {
     return `[zk: ${this.session.connectString}(${this.session.javaState}) ${this.commandCount}] `;
   }
 
-  /** Runs a line, unless it is empty. Rejects with a `QuitError` after `quit`. */
+  /** Runs a line, unless it is blank. Rejects with a `QuitError` after `quit`. */
   async runLine(line: string, signal: AbortSignal): Promise<void> {
-    if (line === "") return;
+    if (line.trim() === "") return;
     this.#history.set(this.commandCount, line);
     this.#history.delete(this.commandCount - maxHistory);
     await this.run(splitLine(line), signal);

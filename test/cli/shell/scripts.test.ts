@@ -38,6 +38,10 @@ describe("the shell in place of ZooKeeper's programs", () => {
     });
   }
 
+  it("skips a line of spaces, which ZooKeeper takes for an unknown command", async () => {
+    expect(await run("zkCli.sh", [], "ls /a\n \t \n", false)).to.deep.include({ code: 0, err: "" });
+  });
+
   it("keeps ZooKeeper's messages and rules on a terminal", async () => {
     const runOnTerminal = (command: string): Promise<ShellResult> =>
       run("zkCli.sh", command.split(" "), "", true);
