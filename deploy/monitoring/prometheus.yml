@@ -7,6 +7,8 @@ global:
   evaluation_interval: 15s
 rule_files:
   - alerts.yml
+  # Uncomment this file if you have dashboards or alerts for jmx_exporter:
+  # - jmx-exporter.yml
 scrape_configs:
   - job_name: zookeeper
     static_configs:

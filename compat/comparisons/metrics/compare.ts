@@ -1,7 +1,8 @@
 // Compares the Prometheus exporters of ZooKeeper and Zabra after the same client workload. Both outputs are
-// parsed with the Prometheus Python client. If promtool is installed, it is used to test the alert rules.
+// parsed with the Prometheus Python client. If Prometheus is installed, also tests the alert rules, and
+// compares the recording rules with jmx_exporter. The argument replaces this check's rules for jmx_exporter.
 //
-//   npx tsx compat/comparisons/metrics/compare.ts
+//   npx tsx compat/comparisons/metrics/compare.ts [zookeeper.yaml]
 import { execFileSync, spawnSync } from "node:child_process";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,6 +12,7 @@ import { isAddedMetric, jvmOnlyMetrics } from "../../../test/harness/metricNames
 import { CreateFlags, RawClient, requests, type RawRequest } from "../../../test/harness/rawClient.ts";
 import { fail, printTotals, recordResult } from "../../../test/harness/results.ts";
 import { startStandalone } from "../../harness/server.ts";
+import { compareWithJmxExporter } from "./jmxExporter.ts";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 /** A Python environment with the packages from compat/clients/python. */
@@ -61,7 +63,7 @@ const comparableMetrics =
  */
 async function runWorkload(port: number): Promise<RawClient> {
   const [firstClient, secondClient] = [await RawClient.open(port), await RawClient.open(port)];
-  for (const client of [firstClient, secondClient]) await client.connect();
+  for (const client of [firstClient, secondClient]) await client.connect(600_000);
   const steps: [RawClient, RawRequest][] = [
     [firstClient, requests.create("/app")],
     [firstClient, requests.create("/app/a", "some data")],
@@ -201,6 +203,9 @@ const promtoolResult = spawnSync("promtool", ["test", "rules", resolvePath("aler
   encoding: "utf8",
 });
 if (promtoolResult.error !== undefined)
-  process.stdout.write("skipped: the alert rule tests require promtool (Debian package prometheus)\n");
-else check(promtoolResult.status === 0, `alert rules: ${promtoolResult.stdout}${promtoolResult.stderr}`);
+  process.stdout.write("skipped: the tests of the rules require promtool (Debian package prometheus)\n");
+else {
+  check(promtoolResult.status === 0, `alert rules: ${promtoolResult.stdout}${promtoolResult.stderr}`);
+  await compareWithJmxExporter(runWorkload, process.argv.at(2));
+}
 process.exitCode = printTotals();

@@ -6,6 +6,7 @@ import { allocatePort } from "../../harness/server.ts";
 
 const jobs = ["zookeeper", "zabra-observer"] as const;
 export type Job = (typeof jobs)[number];
+type Labels = Record<string, string>;
 
 /** The interval of deploy/monitoring/prometheus.yml. */
 const scrapeIntervalMs = 15_000;
@@ -21,7 +22,7 @@ function scaleRules(speed: number): string {
   );
 }
 
-/** A real Prometheus on the loopback interface that evaluates the shipped alert rules. */
+/** A real Prometheus on the loopback interface that evaluates the shipped rules. */
 export class Prometheus {
   readonly intervalMs: number;
   readonly #dir: string;
@@ -38,7 +39,7 @@ export class Prometheus {
     const interval = `${this.intervalMs}ms`;
     const config = {
       global: { scrape_interval: interval, evaluation_interval: interval },
-      rule_files: ["alerts.yml"],
+      rule_files: ["alerts.yml", join(repoRoot, "deploy/monitoring/jmx-exporter.yml")],
       scrape_configs: jobs.map((job) => ({ job_name: job, file_sd_configs: [{ files: [`${job}.*.json`] }] })),
     };
     writeFileSync(join(dir, "prometheus.yml"), JSON.stringify(config));
@@ -64,20 +65,27 @@ export class Prometheus {
     return prometheus;
   }
 
-  addTarget(job: Job, ensemble: string, port: number): void {
+  addTarget(job: Job, ensemble: string, port: number, otherLabels: Labels = {}): void {
     const file = join(this.#dir, `${job}.${++this.#targetCount}.json`);
-    writeFileSync(`${file}.tmp`, JSON.stringify([{ targets: [`127.0.0.1:${port}`], labels: { ensemble } }]));
+    const labels = { ensemble, ...otherLabels };
+    writeFileSync(`${file}.tmp`, JSON.stringify([{ targets: [`127.0.0.1:${port}`], labels }]));
     renameSync(`${file}.tmp`, file);
   }
 
   /** Resolves with the labels of each series in the result. */
-  async query(expression: string): Promise<Record<string, string>[]> {
+  async query(expression: string): Promise<Labels[]> {
+    return (await this.querySamples(expression)).map(({ labels }) => labels);
+  }
+
+  async querySamples(expression: string): Promise<{ labels: Labels; value: number }[]> {
     const response = await fetch(
       `http://127.0.0.1:${this.#port}/api/v1/query?query=${encodeURIComponent(expression)}`,
     );
     if (!response.ok) throw new Error(`${expression}: ${await response.text()}`);
-    const { data } = (await response.json()) as { data: { result: { metric?: Record<string, string> }[] } };
-    return data.result.map(({ metric = {} }) => metric);
+    const { data } = (await response.json()) as {
+      data: { result: { metric?: Labels; value?: [number, string] }[] };
+    };
+    return data.result.map(({ metric = {}, value }) => ({ labels: metric, value: Number(value?.[1]) }));
   }
 
   async stop(): Promise<void> {
