@@ -59,7 +59,7 @@ export async function runShell(args: readonly string[], streams: ShellStreams = 
         throw new ZabraError(getErrorMessage(error), "", { code: "FAILED" });
       });
     if (repl === null) await shell.run(commandTokens, new AbortController().signal);
-    else await repl.runRepl(shell, streams, replacedProgram !== "zookeeper-shell");
+    else await repl.runRepl(shell, streams.stdin, stdout, replacedProgram !== "zookeeper-shell");
   } catch (error) {
     if (error instanceof QuitError) return shell.exitCode;
     if (!(error instanceof CliError)) throw error;

@@ -4,7 +4,6 @@ import { ZooKeeperError } from "../../client/errors.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { getChildPath, getParentPath } from "../../util/znodePaths.ts";
-import type { ShellStreams } from "./command.ts";
 import { HistoryFile, HistorySearch } from "./history.ts";
 import { extraCommands, getCommandNames, zkCliCommands, type ShellInterpreter } from "./interpreter.ts";
 import { readScriptLines } from "./scriptLines.ts";
@@ -53,7 +52,8 @@ async function listChildPaths(token: string, session: ShellSession): Promise<str
  */
 export function runRepl(
   shell: ShellInterpreter,
-  { stdin, stdout }: ShellStreams,
+  stdin: NodeJS.ReadableStream,
+  stdout: NodeJS.WritableStream & { readonly isTTY?: boolean },
   hasJLine: boolean,
 ): Promise<void> {
   const { output } = shell;

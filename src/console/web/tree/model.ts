@@ -155,7 +155,7 @@ export class TreeModel {
   }
 }
 
-/** The children of `node` from `startIndex` (inclusive) to `endIndex` (exclusive), which have adjacent rows. */
+/** The children of `node` from `startIndex` (inclusive) to `endIndex` (exclusive), in adjacent rows. */
 interface SiblingRun {
   readonly node: ExpandedNode;
   readonly startIndex: number;
