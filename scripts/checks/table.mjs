@@ -99,7 +99,7 @@ const ciRows = `
 4/backup-restore       |  8 | docs | ${apache} | npx tsx compat/tools/restore/check.ts
 4/backup-files         |  8 | code | ${apache} | npx tsx compat/tools/backup/check.ts
 4/doctor               |  4 | code | ${apache} | npx tsx compat/tools/doctor/corruption.ts
-4/metrics              |  4 | code | ${apache} venv prometheus? | npx tsx compat/comparisons/metrics/compare.ts
+4/metrics              |  8 | code | ${apache} venv prometheus? | npx tsx compat/comparisons/metrics/compare.ts
 4/zkcli                |  4 | code | ${apache} | npx tsx compat/comparisons/shell/compare.ts
 4/revocation           |  4 | code | ${apache} openssl | npx tsx compat/comparisons/revocation/check.ts
 4/certificates         |  6 | docs | ${apache} | npx tsx compat/comparisons/certificates.ts

@@ -415,6 +415,11 @@ export const variableGroups: readonly VariableGroup[] = [
         "`../bin` relative to `zoo.cfg`",
         "Directory in which the server checks ZooKeeper's scripts for options that would be lost.",
       ],
+      [
+        "ZABRA_SHELL_PROGRAM",
+        "none",
+        "The program that the shell imitates: `zkCli.sh` or `zookeeper-shell`.",
+      ],
       ["ZABRA_ZKENV", "none", "Path of the `zkEnv.sh` that a script has run."],
       [
         "SERVICE NAMESPACE HOST KEEP HAS_LOGINS",

@@ -511,7 +511,7 @@ export const commandTopics: Readonly<
     values: {
       title: "Shells",
       rows: [
-        ["bash", "add this line to ~/.bashrc: source <(zabra completion bash)"],
+        ["bash", 'add this line to ~/.bashrc: eval "$(zabra completion bash)"'],
         ["zsh", "add this line to ~/.zshrc, after compinit: source <(zabra completion zsh)"],
         ["fish", "add this line to ~/.config/fish/config.fish: zabra completion fish | source"],
       ],
