@@ -1,6 +1,7 @@
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { endCursor, formatSizeScanPath, SizeScanPage } from "../../../../protocol/records/sizeScan.ts";
 import { StatPersisted } from "../../../../protocol/records/snapshot.ts";
+import { handleSettingsRequest } from "../../../../src/core/requests/pipeline/settingsRequest.ts";
 import { handleSizeScan } from "../../../../src/core/requests/pipeline/sizeScanRequest.ts";
 import type { ZooKeeperServer } from "../../../../src/core/requests/zooKeeperServer.ts";
 import type { Tree } from "../../../../src/core/tree/tree.ts";
@@ -33,8 +34,9 @@ export function checkAgreement(cluster: Cluster, referenceTree: ReferenceTree): 
       ? []
       : cluster.releases.getRelease(sid).findQuotaMismatches(tree))
       reporter.reportViolation(`server ${sid}: ${mismatch}`);
-    if (tree !== undefined)
-      checkSizeScan(tree, (message) => reporter.reportViolation(`server ${sid}: ${message}`));
+    if (tree === undefined) continue;
+    for (const check of [checkSizeScan, checkSettingsRequest])
+      check(tree, (message) => reporter.reportViolation(`server ${sid}: ${message}`));
   }
   for (const path of new Set([...Object.keys(firstDump), ...referenceTree.listPaths()])) {
     // Ignore the stray znodes added by `injectDivergence()`. A diverged server may become leader before a
@@ -93,6 +95,17 @@ function checkSizeScan(tree: Tree, report: (message: string) => void): void {
   // `nodeCount` counts the root twice.
   if (znodeCount !== tree.nodeCount - 1)
     report(`a size scan found ${znodeCount} of ${tree.nodeCount - 1} znodes`);
+}
+
+/** The doctor's request depends on the znode of the member list, which must survive every fault. */
+function checkSettingsRequest(tree: Tree, report: (message: string) => void): void {
+  const options = { access: { isAllowed: () => true }, settingsReport: {} };
+  const err = handleSettingsRequest(
+    { tree, options } as unknown as ZooKeeperServer,
+    { authIds: [] },
+    new JuteWriter(),
+  );
+  if (err !== 0) report(`the request for its settings failed with error ${err}`);
 }
 
 function dumpServerTree(cluster: Cluster, sid: bigint): TreeDump {
