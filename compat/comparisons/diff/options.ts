@@ -1,4 +1,4 @@
-import { Command, InvalidArgumentError } from "commander";
+import { parseArgs } from "node:util";
 
 export interface Options {
   readonly seed: number;
@@ -16,49 +16,56 @@ export interface Options {
   readonly shrink: boolean;
 }
 
-/** Parses the command line. Exits the process after printing help or a usage error. */
+const usage = `Sends the same random request sequences to Apache ZooKeeper and Zabra, and compares the responses.
+
+  --seed <n>           random seed (default: derived from the current time)
+  --minutes <m>        maximum run time in minutes (default: 1)
+  --sequences <k>      maximum number of sequences
+  --against <command>  command that launches the server to compare with ZooKeeper
+  --cases-only         replay only the saved cases
+  --no-cases           do not replay the saved cases
+  --no-save            do not save new cases
+  --no-shrink          report a difference without shrinking the sequence
+  --first              stop at the first difference`;
+
+/** Parses `process.argv`. Throws on a usage error, and exits the process after printing the help. */
 export function parseOptions(argv: readonly string[]): Options {
-  const command = new Command("compat:diff")
-    .description(
-      "send the same random request sequences to Apache ZooKeeper and Zabra and compare the responses",
-    )
-    .option("--seed <n>", "random seed (default: derived from the current time)", parseNumber)
-    .option("--minutes <m>", "maximum run time in minutes", parseNumber, 1)
-    .option("--sequences <k>", "maximum number of sequences", parseNumber, Infinity)
-    .option("--against <command>", "command that launches the server to compare with ZooKeeper")
-    .option("--cases-only", "replay only the saved cases", false)
-    .option("--no-cases", "do not replay the saved cases")
-    .option("--no-save", "do not save new cases")
-    .option("--no-shrink", "report a difference without shrinking the sequence")
-    .option("--first", "stop at the first difference", false);
-  command.parse([...argv]);
-  const flags: {
-    seed?: number;
-    minutes: number;
-    sequences: number;
-    against?: string;
-    casesOnly: boolean;
-    cases: boolean;
-    save: boolean;
-    first: boolean;
-    shrink: boolean;
-  } = command.opts();
+  const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
+  const { values } = parseArgs({
+    args: argv.slice(2),
+    options: {
+      seed: text,
+      minutes: text,
+      sequences: text,
+      against: text,
+      "cases-only": flag,
+      "no-cases": flag,
+      "no-save": flag,
+      "no-shrink": flag,
+      first: flag,
+      help: { ...flag, short: "h" },
+    },
+  });
+  if (values.help === true) {
+    console.log(usage);
+    process.exit(0);
+  }
   return {
-    seed: flags.seed ?? Date.now() % 1_000_000,
-    minutes: flags.minutes,
-    sequences: flags.sequences,
-    against: flags.against?.split(" ").filter((arg) => arg !== "") ?? null,
-    casesOnly: flags.casesOnly,
-    replayCases: flags.cases,
+    seed: parseNumber("--seed", values.seed, Date.now() % 1_000_000),
+    minutes: parseNumber("--minutes", values.minutes, 1),
+    sequences: parseNumber("--sequences", values.sequences, Infinity),
+    against: values.against?.split(" ").filter((arg) => arg !== "") ?? null,
+    casesOnly: values["cases-only"] === true,
+    replayCases: values["no-cases"] !== true,
     // Do not save differences found with --against, because that server may be deliberately faulty.
-    save: flags.save && flags.against === undefined,
-    stopAtFirst: flags.first,
-    shrink: flags.shrink,
+    save: values["no-save"] !== true && values.against === undefined,
+    stopAtFirst: values.first === true,
+    shrink: values["no-shrink"] !== true,
   };
 }
 
-function parseNumber(text: string): number {
-  const value = Number(text);
-  if (text === "" || Number.isNaN(value)) throw new InvalidArgumentError("not a number");
+function parseNumber(option: string, text: string | undefined, fallback: number): number {
+  const value = Number(text ?? fallback);
+  if (text === "" || Number.isNaN(value)) throw new Error(`${option} is not a number`);
   return value;
 }
