@@ -3,6 +3,7 @@ import { charsetHint } from "../../core/jvm/strings.ts";
 import { delay, monotonicMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
+import { parseDurationMs } from "../../util/durations.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -134,13 +135,11 @@ async function checkObserverFreshness(
   );
 }
 
-const msPerUnit: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 /** Maximum value of --every, because Node timers overflow after about 24.8 days. */
 const maxIntervalMs = 24 * 86_400_000;
 
 function parseInterval(text: string): number {
-  const [, digits, unit] = /^(\d+)([smhd])$/.exec(text) ?? [];
-  const intervalMs = Number(digits) * (msPerUnit[unit ?? ""] ?? NaN);
+  const intervalMs = parseDurationMs(text);
   if (intervalMs >= 1000 && intervalMs <= maxIntervalMs) return intervalMs;
   throw new ZabraError(
     `--every ${JSON.stringify(text)} is not a duration between 1s and 24d`,

@@ -7,6 +7,7 @@ import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import type { ConfigEntry } from "../../server/config/settingsStore.ts";
 import { readPropertiesFile } from "../../server/config/zooCfgParser.ts";
 import type { DialTarget } from "../../server/peers/transport.ts";
+import { parseDurationMs } from "../../util/durations.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";
@@ -40,7 +41,6 @@ export interface ObserveOptions {
   readonly adminServers: readonly string[] | null;
 }
 
-const msPerUnit: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const bytesPerUnit: Readonly<Record<string, number>> = { "": 1, k: 1e3, m: 1e6, g: 1e9 };
 
 /** Validates the arguments of `zabra observe`. Throws a `ZabraError` if they are invalid. */
@@ -58,8 +58,10 @@ export function parseObserveOptions({ values, positionals, tokens }: ArgumentsOf
     adminPort: values.adminPort ?? null,
     host: values.host,
     durationMs:
-      values.for === undefined ? Infinity : parseQuantity("--for", values.for, msPerUnit, "90s, 8h or 7d"),
-    maxSnapshotBytes: parseQuantity("--max-snapshot", maxSnapshotText, bytesPerUnit, "500m or 2g"),
+      values.for === undefined
+        ? Infinity
+        : parseQuantity("--for", values.for, parseDurationMs, "90s, 8h or 7d"),
+    maxSnapshotBytes: parseQuantity("--max-snapshot", maxSnapshotText, parseBytes, "500m or 2g"),
     servers: parseMembers(getOptionValues("server")),
     id: parseId(values.id),
     configFile: values.config ?? null,
@@ -111,14 +113,18 @@ function parseId(text: string | undefined): bigint | null {
   throw new ZabraError(`--id ${text} is not a number`, "use a value such as 253");
 }
 
+function parseBytes(text: string): number {
+  const [, digits = "0", unit = ""] = /^(\d+(?:\.\d+)?)([kmg]?)$/.exec(text.toLowerCase()) ?? [];
+  return Number(digits) * bytesPerUnit[unit];
+}
+
 function parseQuantity(
   optionName: string,
   text: string,
-  unitMultipliers: Readonly<Partial<Record<string, number>>>,
+  parse: (text: string) => number,
   examples: string,
 ): number {
-  const [, digits = "0", unit = ""] = /^(\d+(?:\.\d+)?)([a-z]?)$/.exec(text.toLowerCase()) ?? [];
-  const quantity = Number(digits) * (unitMultipliers[unit] ?? 0);
+  const quantity = parse(text);
   if (quantity > 0) return quantity;
   throw new ZabraError(`invalid value for ${optionName}: ${text}`, `use a value such as ${examples}`);
 }

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { ZnodeOptions } from "../../core/requests/writes/prepContext.ts";
 import type { StorageOptions } from "../../core/storage/diskStorage.ts";
 import type { SnapshotCompression } from "../../core/storage/fileNames.ts";
+import { parseDurationMs } from "../../util/durations.ts";
 import { resolveLogDir } from "./dataDirResolution.ts";
 import { parseJavaInt } from "./javaNumberParser.ts";
 import type { LimitsConfig } from "./limitsAndThrottleConfig.ts";
@@ -119,14 +120,6 @@ export function buildStorageOptions({
   };
 }
 
-const MS_BY_UNIT: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
-
 /**
  * Parses the interval as hours, or as a number with a unit, as ZooKeeper 3.10 does
  * (`Time.parseTimeInterval`). DIFFERS: In 3.10, intervals of 25 days or more overflow, which disables purging
@@ -143,7 +136,7 @@ function readPurgeIntervalHours(settings: Settings): number {
       "must be an integer number of hours, or an integer followed by ms, s, m, h or " +
         `d${formatSuggestion(name, text)}`,
     );
-  return (count * MS_BY_UNIT[unit.toLowerCase()]) / MS_BY_UNIT["h"];
+  return parseDurationMs(`${count}${unit}`) / 3_600_000;
 }
 
 export function readIntAtLeast(settings: Settings, name: NameWithDefault<"int">, minimum: number): number {
