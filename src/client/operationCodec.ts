@@ -9,11 +9,11 @@ import {
   checkOps,
   checkOptions,
   describeValue,
-  findLooseMatch,
   stringRule,
   versionRule,
   type OptionRules,
 } from "../util/optionValidation.ts";
+import { findSimilarName } from "../util/similarNames.ts";
 import { createErrorFromCode, type ZooKeeperError } from "./errors.ts";
 import type { ClientPlatform } from "./platform.ts";
 import { toResultBytes, toResultStat, type Bytes } from "./results.ts";
@@ -135,7 +135,7 @@ export function isSequential(mode: CreateModeName | undefined): boolean {
 /** Suggests the correct spelling of a mode name, or lists all names if none matches. */
 function suggestMode(mode: unknown): string {
   const names = Object.keys(flagsByMode);
-  const match = typeof mode === "string" ? findLooseMatch(mode, names) : undefined;
+  const match = typeof mode === "string" ? findSimilarName(mode, names) : undefined;
   return match === undefined ? `one of ${names.join(", ")}` : JSON.stringify(match);
 }
 

@@ -1,3 +1,5 @@
+import { findSimilarName } from "./similarNames.ts";
+
 /** The validation rule for one option. */
 export interface OptionRule {
   isValid(value: unknown): boolean;
@@ -117,38 +119,6 @@ function suggestMode(options: OptionsObject): string {
   if (isEnabled(/^container/i)) return '{ mode: "container" }';
   const mode = isEnabled(/^ephemeral/i) ? "ephemeral" : "persistent";
   return `{ mode: "${mode}${isEnabled(/sequen/i) ? "-sequential" : ""}" }`;
-}
-
-const normalizeName = (input: string): string => input.toLowerCase().replace(/[^a-z]/g, "");
-
-/**
- * Returns the entry of `names` that equals `input`, ignoring case and punctuation. For example,
- * EPHEMERAL_SEQUENTIAL matches `ephemeral-sequential`.
- */
-export function findLooseMatch(input: string, names: readonly string[]): string | undefined {
-  return names.find((name) => normalizeName(name) === normalizeName(input));
-}
-
-/**
- * Returns the entry of `names` that `input` probably misspells. Tries `findLooseMatch` first, then accepts a
- * name if either string is a subsequence of the other.
- */
-export function findSimilarName(input: string, names: readonly string[]): string | undefined {
-  const normalizedInput = normalizeName(input);
-  if (normalizedInput.length < 3) return undefined;
-  const isSubsequence = (needle: string, haystack: string): boolean => {
-    let index = 0;
-    for (const letter of haystack) if (letter === needle[index]) index++;
-    return index === needle.length;
-  };
-  return (
-    findLooseMatch(input, names) ??
-    names.find(
-      (name) =>
-        isSubsequence(normalizedInput, normalizeName(name)) ||
-        (name.length > 2 && isSubsequence(normalizeName(name), normalizedInput)),
-    )
-  );
 }
 
 /** Maximum length of a string that is quoted in a message. */

@@ -1,4 +1,4 @@
-import { findSimilarName } from "../../util/optionValidation.ts";
+import { findSimilarName } from "../../util/similarNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { redactArgument } from "./redactArgument.ts";
 
@@ -229,10 +229,7 @@ function checkUnknownOptions(spec: CommandSpec, unknownOptions: readonly string[
   const names = Object.keys(options).flatMap((key) => (key === "define" ? [] : [formatOptionName(key)]));
   if (names.includes(name)) throw new ZabraError(`option ${name} does not take a value`, "remove the value");
   const redactedName = redactArgument(name);
-  const suggestion =
-    redactedName === undefined
-      ? (findSimilarName(name, names) ?? names.find((candidate) => isAnagram(name, candidate)))
-      : undefined;
+  const suggestion = redactedName === undefined ? findSimilarName(name, names) : undefined;
   if (name === "--server" && names.includes("--from"))
     throw new ZabraError(`unknown option ${name}`, "use --from to select the source");
   const hint = suggestion ? `did you mean ${suggestion}?` : helpHint;
@@ -244,11 +241,6 @@ function checkUnknownOptions(spec: CommandSpec, unknownOptions: readonly string[
 
 function hasValueArgument(spec: CommandSpec): boolean {
   return "[value]" in (spec.arguments ?? {});
-}
-
-/** Whether two names differ only in the order of their characters, as `--prot` and `--port` do. */
-function isAnagram(a: string, b: string): boolean {
-  return a.split("").sort().join("") === b.split("").sort().join("");
 }
 
 function checkPositionals(spec: CommandSpec, positionals: readonly string[]): void {

@@ -1,3 +1,5 @@
+import { findSimilarName } from "../../util/similarNames.ts";
+
 /** The commands of similar tools, and their equivalents. */
 const equivalents: ReadonlyMap<string, string> = new Map([
   ["cat", "get"],
@@ -18,7 +20,7 @@ const shellCommandNames = (
   "sync whoami"
 ).split(" ");
 
-/** Returns the command that `input` translates, misspells by one character, or abbreviates. */
+/** Returns the command that `input` translates, misspells, or abbreviates. */
 export function findSimilarCommand(input: string, names: readonly string[]): string | undefined {
   const word = input.toLowerCase();
   const shellCommand = shellCommandNames.find((name) => name.toLowerCase() === word);
@@ -27,18 +29,6 @@ export function findSimilarCommand(input: string, names: readonly string[]): str
     equivalents.get(word) ??
     names.find((name) => name === word) ??
     names.find((name) => word.length >= 3 && name.startsWith(word)) ??
-    names.find((name) => isOneEditApart(word, name))
-  );
-}
-
-/** Whether adding, removing or replacing one character, or swapping two neighbors, turns `a` into `b`. */
-function isOneEditApart(a: string, b: string): boolean {
-  let i = 0;
-  while (i < a.length && a[i] === b[i]) i++;
-  return (
-    a.slice(i + 1) === b.slice(i) ||
-    a.slice(i) === b.slice(i + 1) ||
-    a.slice(i + 1) === b.slice(i + 1) ||
-    (a[i] === b[i + 1] && a[i + 1] === b[i] && a.slice(i + 2) === b.slice(i + 2))
+    findSimilarName(word, names)
   );
 }
