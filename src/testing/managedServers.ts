@@ -150,7 +150,7 @@ function loadJvmConfig(
       .map(([name, value]) => `-D${name}=${value}`),
     definesOrigin: "the system properties",
     // A property that is not a server setting belongs to the client, the application or the JVM.
-    isUsedByCaller: (_, name) => properties.has(name),
+    listUsedProperties: () => properties.keys(),
     // Like ZooKeeper, start despite an unknown setting, even if its name suggests security.
     isReadOnly: true,
   });

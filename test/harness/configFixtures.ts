@@ -9,10 +9,8 @@ export const dataDirCases: [string, string, RegExp][] = [
     "F/x",
     /line 1: interpreting dataDir=.* # a note as .*; use dataDir=(\w:)?\/.*\/x$/,
   ],
-  ["dataDir=F/x // a note", "F/x", /a comment must be on its own line/],
   ['dataDir="F/x"', "F/x", /quotes/],
   ["dataDir='F/x' # a note", "F/x", /quotes/],
-  ["dataDir=“F/x”", "F/x", /quotes/],
   ["dataDir=F/x;", "F/x", /use dataDir/],
   ["dataDir=~/x", "/home/zoe/x", /~/],
   ["dataDir=${HOME}/x", "/home/zoe/x", /variables/],
@@ -24,23 +22,15 @@ export const dataDirCases: [string, string, RegExp][] = [
     "F/x",
     /line 1: ignoring the trailing backslash, which would append line 2 to this value/,
   ],
-  ['$env:dataDir = "F/x"', "F/x", /line 1: interpreting this line as dataDir=…/],
-  ["dataDir=～/x", "/home/zoe/x", /look-alike characters/],
   ["export dataDir=F/x", "F/x", /line 1: interpreting this line as dataDir=…/],
   ['"dataDir=F/x"', "F/x", /line 1: interpreting this line as dataDir=…/],
   ['"dataDir","F/x"', "F/x", /line 1: interpreting this line as dataDir=…/],
-  ["dataDir＝F/x", "F/x", /line 1: interpreting this line as dataDir=…/],
-  [`dataDir=file://${isWindows ? "/" : ""}F/x`, "F/x", /URL/],
   ["dataDir=F/zürich", "F/zürich", /^$/],
-  ['dataDir="F/x', "F/x", /quotes/],
-  ["dataDir := F/x", "F/x", /the key and value must be separated by a single =/],
-  ["dataDir => F/x", "F/x", /the key and value must be separated by a single =/],
-  ["dataDir=F/x /* a note */", "F/x", /a comment must be on its own line/],
-  ["dataDir=F/zk–1", "F/zk-1", /dashes/],
   // Escaped characters are taken literally.
   ["dataDir=F/x\\ \\#\\ y", "F/x # y", /^$/],
   ["dataDir=F/disk\\ \\#1/x", "F/disk #1/x", /^$/],
   ["dataDir=F/disk #1/x", "F/disk #1/x", /line 1: dataDir: # is treated as part of the path/],
+  ["dataDir=F/a\\:b\\=c\\u2013\\u00a0\\t", "F/a:b=c\u2013\u00a0", /^$/],
   ["dataDir=F/x#note", "F/x#note", /# is treated as part of the path/],
 ];
 
@@ -50,7 +40,6 @@ export const clientPortCases: [string, number][] = [
   ["clientPort=2181#a note", 2181],
   ['clientPort="2181"', 2181],
   ["clientPort=2181;", 2181],
-  ["clientPort=２１８１", 2181],
   ["clientPort=${PORT}", 2999],
   ["clientPort=\u200b2181\u200b", 2181],
   ["clientPort,2181,,", 2181],
@@ -62,6 +51,7 @@ export const invalidConfigCases: [string, RegExp][] = [
   ["dataDir=${DATA}/x", /line 1: dataDir=\$\{DATA\}\/x: cannot expand \$\{DATA\}.*use a literal value/],
   ["dataDir={{ zk_data }}", /line 1: .*cannot expand \{\{/],
   ["dataDir=<directory>", /line 1: .*cannot expand <directory>/],
+  ["dataDir=%HOME%/x", /line 1: .*cannot expand %HOME%/],
   ["dataDir=~zoe/x", /line 1: .*cannot expand ~zoe/],
   [
     "tickTime=2000 dataDir=/x clientPort=1",
@@ -83,6 +73,34 @@ export const invalidConfigCases: [string, RegExp][] = [
   ["dataDir=F/\ngroup1=1:2", /line 2: group1 is missing a dot; use group\.1=1:2/],
   ["dataDir=F/\nserver1=a:1:2", /line 2: server1 is missing a dot; use server\.1=a:1:2/],
 ];
+
+// Read literally, each of these lines would start a server without its data.
+for (const line of [
+  "dataDir=F/x // a note",
+  "dataDir=F/x /* a note */",
+  "dataDir=“F/x”",
+  'dataDir="F/x',
+  "dataDir=～/x",
+  "dataDir=file:///x",
+  "dataDir := F/x",
+  "dataDir => F/x",
+  "dataDir=F/zk–1",
+  "dataDir=F/z\u200bk",
+  "dataDir=F/z\u00a0k",
+  '$env:dataLogDir = "F/y"',
+  "set dataLogDir=F/y",
+  "-DdataLogDir=F/y",
+  "- dataLogDir: F/y",
+  '"dataLogDir"="F/y"',
+  "dataLogDir＝F/y",
+  "dataLogDir;F/y",
+  "data\u200bLogDir=F/y",
+  "clientPort=２１８１",
+].map((text) => (text.startsWith("dataDir") ? `clientPort=1\n${text}` : `dataDir=F/x\n${text}`)))
+  invalidConfigCases.push([
+    line,
+    /zoo\.cfg line 2: .*unsupported syntax .*; write the line as plain key=value/,
+  ]);
 
 // On Windows, a backslash always separates directories.
 if (!isWindows) {

@@ -47,7 +47,7 @@ export function parseOptions(argv: readonly string[]): Options {
     },
   });
   if (values.help === true) {
-    console.log(usage);
+    process.stdout.write(`${usage}\n`);
     process.exit(0);
   }
   return {

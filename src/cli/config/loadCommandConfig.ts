@@ -8,7 +8,7 @@ import type { Environment } from "../../server/config/settingsStore.ts";
 import { isServerProperty } from "../../server/config/settingsTable.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import type { Command } from "../parsedCommand.ts";
-import { applyLogback, isUsedByLogback } from "./logbackXml.ts";
+import { applyLogback, listLogbackProperties } from "./logbackXml.ts";
 
 type ServeCommand = Extract<Command, { kind: "serve" }> & Pick<ConfigInput, "isReadOnly" | "isMonitoring">;
 
@@ -37,7 +37,7 @@ export async function loadCommandConfig(
     env,
     isReadOnly,
     isMonitoring,
-    isUsedByCaller: isUsedByLogback,
+    listUsedProperties: listLogbackProperties,
   };
   const sharedVariableNames = getSharedVariables(input.file).filter(
     (name) => env[name]?.includes("-D") === true,

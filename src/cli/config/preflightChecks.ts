@@ -1,6 +1,7 @@
 import { accessSync, constants, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { checkCanLockDirectories } from "../../node/abstractSockets.ts";
+import { readUserFile } from "../../node/textFile.ts";
 import { checkIdentityTrustStore } from "../../server/admin/certificateAuth.ts";
 import {
   getAdminClaims,
@@ -12,7 +13,7 @@ import { loadClientKerberosOptions } from "../../server/config/saslAndJaasConfig
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { buildAuthOptions } from "../../server/coreOptions.ts";
 import { checkWritable } from "../../server/log/writePermissionCheck.ts";
-import { isTlsEnabled, openClientStores, readStoreFile } from "../../server/net/clientTlsStores.ts";
+import { isTlsEnabled, openClientStores } from "../../server/net/clientTlsStores.ts";
 import { checkPortConflicts } from "../../server/net/conflictingPortSettings.ts";
 import { probeAddress } from "../../server/net/listenAddressChecks.ts";
 import { createElectionListenError, createListenError } from "../../server/net/listenErrors.ts";
@@ -70,7 +71,7 @@ async function checkKerberos(config: ServerConfig): Promise<void> {
 function checkAdminTls({ admin }: ServerConfig): readonly Notice[] {
   if (admin === null || admin.tls === null) return [];
   try {
-    return buildSecureContextOptions(admin.tls.settings, readStoreFile).warnings;
+    return buildSecureContextOptions(admin.tls.settings, readUserFile).warnings;
   } catch (error) {
     return [toWarning("the AdminServer is disabled because it has no usable certificate: ", error)];
   }

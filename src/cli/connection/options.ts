@@ -1,15 +1,21 @@
-import { readFileSync } from "node:fs";
 import type { TlsOptions } from "../../client/node/tls.ts";
 import type { KerberosOptions } from "../../client/platform.ts";
 import type { AuthOptions } from "../../client/session/authentication.ts";
 import { parseJaas, parseKrb5Options, type JaasEntry } from "../../core/auth/sasl/jaasParser.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { splitShellArgs } from "../../node/shellQuote.ts";
-import { createFileError, readTextFile } from "../../node/textFile.ts";
-import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
+import {
+  assertDecodable,
+  createFileError,
+  decodeText,
+  readTextFile,
+  readUserFile,
+} from "../../node/textFile.ts";
+import { parseDecodedProperties } from "../../server/config/propertiesFileParser.ts";
 import { selectKeys } from "../../server/tls/keySelection.ts";
 import { loadKeyStore, loadTrustStore } from "../../server/tls/keyStore.ts";
 import type { StoreSettings } from "../../server/tls/settings.ts";
+import { describeValue } from "../../util/optionValidation.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionOptionSpecs } from "../arguments/commandTable.ts";
 import type { OptionToken } from "../arguments/parser.ts";
@@ -119,7 +125,7 @@ export function readClientProperties(
 
 function readPropertiesFile(file: string): [string, string][] {
   try {
-    return parseJavaProperties(readTextFile(file)).map(({ key, value }) => [key, value.trim()]);
+    return parseDecodedProperties(readTextFile(file)).map(({ key, value }) => [key, value.trim()]);
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
     const location = error.line === undefined ? " " : `, line ${error.line}: `;
@@ -127,9 +133,15 @@ function readPropertiesFile(file: string): [string, string][] {
   }
 }
 
-/** Whether a value is `true` (case-insensitive), like Java's Boolean.parseBoolean. */
-export function isTrue(value: string | undefined): boolean {
-  return value?.toLowerCase() === "true";
+/** DIFFERS: zkCli reads a value such as `true # note` as false, and silently drops the protection. */
+function readBoolean(properties: ClientProperties, name: string): boolean | undefined {
+  const value = properties.get(name)?.toLowerCase();
+  if (value === undefined) return undefined;
+  if (/^(true|false|)$/.test(value)) return value === "true";
+  throw new ZabraError(
+    `${name} is ${describeValue(properties.get(name))}`,
+    "use true or false, without quotes or a comment",
+  );
 }
 
 /**
@@ -142,16 +154,16 @@ export function readClientTls(
   { ca, cert, key }: ConnectionArgs["pem"],
 ): TlsOptions | undefined {
   const hasPem = ca !== undefined || cert !== undefined || key !== undefined;
-  if (!hasPem && !isTrue(properties.get("zookeeper.client.secure"))) return undefined;
+  if (!hasPem && readBoolean(properties, "zookeeper.client.secure") !== true) return undefined;
   if ((cert === undefined) !== (key === undefined))
     throw new ZabraError("--cert and --key must be used together");
-  const hostnameVerification = properties.get("zookeeper.ssl.hostnameVerification");
+  const hostnameVerification = readBoolean(properties, "zookeeper.ssl.hostnameVerification");
   return {
     ...loadTrustedCas(properties, ca),
     ...(cert === undefined || key === undefined
       ? loadClientKeyPair(properties)
       : { cert: readPem("--cert", cert), key: readPem("--key", key) }),
-    ...(hostnameVerification !== undefined && !isTrue(hostnameVerification) ? { anyName: true } : {}),
+    ...(hostnameVerification === false ? { anyName: true } : {}),
   };
 }
 
@@ -159,7 +171,7 @@ function loadTrustedCas(properties: ClientProperties, ca: string | undefined): {
   if (ca !== undefined) return { ca: readPem("--ca", ca) };
   const name = "zookeeper.ssl.trustStore";
   const store = getStoreSettings(properties, name);
-  return store === undefined ? {} : { ca: loadTrustStore(store, readFileSync, name) };
+  return store === undefined ? {} : { ca: loadTrustStore(store, readUserFile, name) };
 }
 
 function loadClientKeyPair(properties: ClientProperties): { cert?: string; key?: string } {
@@ -170,7 +182,7 @@ function loadClientKeyPair(properties: ClientProperties): { cert?: string; key?:
       : clientKeyStoreName;
   const store = getStoreSettings(properties, name);
   if (store === undefined) return {};
-  const [{ cert, key }] = selectKeys(loadKeyStore(store, readFileSync, name), {
+  const [{ cert, key }] = selectKeys(loadKeyStore(store, readUserFile, name), {
     use: "client",
     nowMs: wallMs(),
   });
@@ -190,7 +202,7 @@ function getStoreSettings(properties: ClientProperties, name: string): StoreSett
 
 function readPem(option: string, file: string): string {
   try {
-    return readFileSync(file, "latin1");
+    return decodeText(readUserFile(file));
   } catch (error) {
     throw createFileError(`cannot read ${option} ${redactPath(file) ?? file}`, error);
   }
@@ -206,8 +218,12 @@ export function readClientCredentials(
   properties: ClientProperties,
   { credentials, authFile, kerberos, serverPrincipal }: ConnectionArgs,
 ): AuthOptions {
-  const lines = authFile === undefined ? [] : readTextFileWithLabel("credentials file", authFile).split("\n");
-  const entries = [...credentials, ...lines.filter((line) => line !== "" && !line.startsWith("#"))];
+  const entries = [
+    ...credentials,
+    ...(authFile === undefined
+      ? []
+      : readTextFileWithLabel("credentials file", authFile, parseCredentialLines)),
+  ];
   const auth = entries.map((entry) => {
     const colonIndex = entry.indexOf(":");
     // Do not include the value in the error, because it may contain a password.
@@ -288,14 +304,22 @@ function readJaasSection(
   properties: ClientProperties,
 ): readonly (JaasEntry | undefined)[] {
   return (
-    parseJaas(readTextFileWithLabel(jaasConfigProperty, file), file, properties).sections.get(sectionName) ??
-    []
+    parseJaas(readTextFileWithLabel(jaasConfigProperty, file, String), file, properties).sections.get(
+      sectionName,
+    ) ?? []
   );
 }
 
-function readTextFileWithLabel(label: string, file: string): string {
+/** Returns the trimmed lines that are neither blank nor comments. */
+function parseCredentialLines(text: string): string[] {
+  return text
+    .split("\n")
+    .flatMap((line, index) => (/^\s*(#|$)/.test(line) ? [] : assertDecodable(line.trim(), index + 1)));
+}
+
+function readTextFileWithLabel<T>(label: string, file: string, parse: (text: string) => T): T {
   try {
-    return readTextFile(file);
+    return parse(readTextFile(file));
   } catch (error) {
     if (error instanceof ZabraError) throw error.withPrefix(`${label}: ${redactPath(file) ?? file} `);
     throw error;

@@ -1,6 +1,6 @@
-import { accessSync, constants, existsSync, readFileSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { createFileError, isPresent } from "../../node/textFile.ts";
+import { createFileError, isPresent, readUserFile } from "../../node/textFile.ts";
 import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isRegenerable } from "./configDraft.ts";
@@ -22,7 +22,9 @@ export interface ConfigFile {
 /** Returns the contents of a file as Latin-1, or null if there is no such file. */
 export function readOptionalFile(path: string): string | null {
   try {
-    return statSync(path, { throwIfNoEntry: false })?.isFile() === true ? readFileSync(path, "latin1") : null;
+    return statSync(path, { throwIfNoEntry: false })?.isFile() === true
+      ? readUserFile(path).toString("latin1")
+      : null;
   } catch (error) {
     throw createFileError(`cannot read ${path}`, error);
   }

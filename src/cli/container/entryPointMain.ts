@@ -3,6 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { dataFileMode } from "../../node/fileAccess.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
+import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readOptionalFile } from "./configFile.ts";
 import { planDirectStart } from "./directStart.ts";
@@ -36,7 +37,7 @@ function readContainerFiles(): ContainerFiles {
 
 function formatDefaults([scriptPath, configPath]: readonly string[]): string {
   const { options, warnings } = planDirectStart(process.env, readContainerFiles(), scriptPath, configPath);
-  for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
+  for (const warning of warnings) printLine(`warning: ${warning}`);
   return options.join(" ");
 }
 
@@ -44,8 +45,8 @@ function prepareContainer(command: readonly string[]): string[] {
   // The command can export more variables before it calls the start script.
   if (command.some((arg) => startScript.test(arg))) return [];
   const plan = planStart(process.env, readContainerFiles(), command[0] === "zkServer.sh");
-  for (const warning of plan.warnings) process.stderr.write(`warning: ${warning}\n`);
-  for (const note of plan.notes) process.stderr.write(`note: ${note}\n`);
+  for (const warning of plan.warnings) printLine(`warning: ${warning}`);
+  for (const note of plan.notes) printLine(`note: ${note}`);
   for (const dir of [...plan.dirs, ...plan.files.map(({ path }) => dirname(path))])
     runFileOperation(`create ${dir}`, () => mkdirSync(dir, { recursive: true }));
   const lines = Object.entries(plan.exports).map(([name, value]) =>
@@ -82,6 +83,11 @@ try {
   );
 } catch (error) {
   if (!(error instanceof ZabraError)) throw error;
-  process.stderr.write(`${explainPermissionError(error).message}\n`);
+  printLine(explainPermissionError(error).message);
   process.exitCode = error.exitCode;
+}
+
+/** Prints a message that may quote the configuration. */
+function printLine(message: string): void {
+  process.stderr.write(`${escapeInvisible(message, "\n")}\n`);
 }

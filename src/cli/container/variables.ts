@@ -1,6 +1,6 @@
-import { readFileSync } from "node:fs";
+import { assertDecodable, decodeText, readUserFile } from "../../node/textFile.ts";
 import type { Environment } from "../../server/config/settingsStore.ts";
-import { getErrorCode } from "../../util/errorInspection.ts";
+import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 
 /** Names of the variables that Kubernetes and Docker's links inject for other containers. */
@@ -62,12 +62,12 @@ export class Variables {
     const file = this.get(`${name}_FILE`);
     if (file === undefined) return;
     try {
-      const value = readFileSync(file, "utf8").replace(/\n+$/, "");
+      const value = assertDecodable(decodeText(readUserFile(file))).replace(/\n+$/, "");
       if (value === "") this.#valueByName.delete(name);
       else this.#valueByName.set(name, value);
     } catch (error) {
       throw new ZabraError(
-        `${name}_FILE: cannot read ${file} (${getErrorCode(error)})`,
+        `${name}_FILE: cannot read ${file} (${getErrorCode(error) === "ENOENT" ? "ENOENT" : getErrorMessage(error)})`,
         "mount the file, or remove the variable",
       );
     }

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, writeFileSync } from "node:fs";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { NoAuthError, SessionClosedRequireAuthError } from "../../client/errors.ts";
@@ -10,6 +10,7 @@ import { AuthEnforcement } from "../../core/auth/authEnforcement.ts";
 import type { AuthId } from "../../core/auth/authId.ts";
 import type { AuthSettings } from "../../core/auth/settings.ts";
 import { nodeHashFunctions } from "../../node/hashFunctions.ts";
+import { readTextFile } from "../../node/textFile.ts";
 import { isLoopback } from "../../server/config/hostNames.ts";
 import type { DialTarget } from "../../server/peers/transport.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
@@ -223,7 +224,7 @@ export const publicFourLetterCommands = "srvr,ruok,isro";
 export function loadOrCreateSuperDigest(file: string, algorithm: string): string {
   if (!existsSync(file)) writeFileSync(file, `super:${randomBytes(18).toString("hex")}\n`, { mode: 0o600 });
   chmodSync(file, 0o600);
-  const credentials = readFileSync(file, "utf8").trim();
+  const credentials = readTextFile(file).trim();
   if (!/^[^:\s]+:\S+$/.test(credentials))
     throw createFailure(
       `${file} does not contain credentials in the format name:password`,

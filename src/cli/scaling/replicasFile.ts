@@ -1,6 +1,6 @@
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { quoteShellArg } from "../../node/shellQuote.ts";
+import { decodeText, readUserFileAsync, trimBlanks } from "../../node/textFile.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { formatServerIds } from "./problemReporter.ts";
@@ -83,7 +83,7 @@ export class ReplicasFile implements SizeSource {
   async getReplicas(members: readonly bigint[]): Promise<number> {
     let text: string;
     try {
-      text = (await readFile(this.name, "utf8")).trim();
+      text = trimBlanks(decodeText(await readUserFileAsync(this.name)));
     } catch (error) {
       if (getErrorCode(error) === "ENOENT") return Math.max(this.defaultJoinLimit, ...members.map(Number));
       throw new ZabraError(

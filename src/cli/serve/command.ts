@@ -8,6 +8,7 @@ import type { ProcessLogOptions } from "../../server/log/processLogger.ts";
 import { checkWritable } from "../../server/log/writePermissionCheck.ts";
 import type { ServerDeps } from "../../server/server.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
+import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ExitCode, getExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
@@ -85,7 +86,7 @@ export async function serve(
     const { formatNotices } = await import("./printConfigCommand.ts");
     const hint = formatDoctorHint(command);
     process.stderr.write(
-      `${formatNotices(error.notices ?? [])}zabra: ${error.message}${compare === undefined ? await getStartupHint(error, hint) : ""}\n`,
+      `${formatNotices(error.notices ?? [])}zabra: ${escapeInvisible(error.message, "\n")}${compare === undefined ? await getStartupHint(error, hint) : ""}\n`,
     );
     return error.exitCode;
   }

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { findCharset, isApproximatedCharset } from "../../node/jvmCharsets.ts";
+import { readUserFile } from "../../node/textFile.ts";
 import { findProviderScheme } from "../../server/config/authConfig.ts";
 import { decodeJavaLong, parseJavaDouble, parseJavaLong } from "../../server/config/javaNumberParser.ts";
 import {
@@ -622,7 +623,7 @@ class JvmProcess {
           ),
       );
       this.startupFiles.push(file);
-      return readFileSync(path, encoding);
+      return readUserFile(path).toString(encoding);
     } catch (error) {
       throw new ZabraError(
         `--compare ${this.#pid}: cannot read ${file}, which the process was started with ` +

@@ -1,11 +1,12 @@
 import { X509Certificate } from "node:crypto";
 import type { AuthId } from "../../core/auth/authId.ts";
 import { monotonicMs } from "../../node/realTime.ts";
+import { readUserFile } from "../../node/textFile.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { LogRateLimiter } from "../../util/logRateLimiter.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
-import { isTlsEnabled, readStoreFile } from "../net/clientTlsStores.ts";
+import { isTlsEnabled } from "../net/clientTlsStores.ts";
 import { CertReloader } from "../tls/certificateReload.ts";
 import { CertificateVerifier, type PeerCertificates } from "../tls/certificateVerifier.ts";
 import { loadTrustStore, selectStores } from "../tls/keyStore.ts";
@@ -46,7 +47,7 @@ function createStoreWarning(error: unknown, { tls }: ServerConfig): Notice {
 /** Returns the warnings that `CertificateAuthenticator.start` would log. */
 export function checkIdentityTrustStore(config: ServerConfig): Notice[] {
   try {
-    if (isOnlyTrustStoreUser(config)) loadClientTrustStore(config, readStoreFile);
+    if (isOnlyTrustStoreUser(config)) loadClientTrustStore(config, readUserFile);
     return [];
   } catch (error) {
     return [createStoreWarning(error, config)];
@@ -128,11 +129,11 @@ export class CertificateAuthenticator {
       this.#storeWarning = undefined;
     };
     this.#reloader = new CertReloader(
-      { settings: { ...settings, keyStore: undefined }, readFile: readStoreFile, isOn: certReload, log },
+      { settings: { ...settings, keyStore: undefined }, readFile: readUserFile, isOn: certReload, log },
       load,
     );
     try {
-      load(readStoreFile);
+      load(readUserFile);
     } catch (error) {
       this.#storeWarning = createStoreWarning(error, config);
       log.warn(this.#storeWarning.text);

@@ -1,5 +1,5 @@
+import { readUserFile } from "../../node/textFile.ts";
 import type { AdminTlsConfig } from "../config/serverConfig.ts";
-import { readStoreFile } from "../net/clientTlsStores.ts";
 import { TlsAcceptor } from "../tls/acceptor.ts";
 import { StoreMonitor } from "../tls/certificateReload.ts";
 import { buildSecureContextOptions } from "../tls/secureContext.ts";
@@ -22,7 +22,7 @@ export class AdminTls {
    * @param name Prefix for log messages.
    */
   constructor({ settings, shouldReload }: AdminTlsConfig, log: TlsLog, name = "AdminServer") {
-    const serverOptions = buildSecureContextOptions(settings, readStoreFile);
+    const serverOptions = buildSecureContextOptions(settings, readUserFile);
     for (const warning of serverOptions.warnings) log.warn(`${name}: ${warning.text}`);
     this.#acceptor = new TlsAcceptor({
       server: serverOptions,
@@ -39,7 +39,7 @@ export class AdminTls {
     });
     this.#storeMonitor = new StoreMonitor(serverOptions, {
       settings,
-      readFile: readStoreFile,
+      readFile: readUserFile,
       isOn: shouldReload,
       apply: (reloadedOptions) => this.#acceptor.setContext(reloadedOptions),
       log,

@@ -47,8 +47,8 @@ export interface ConfigInput {
   readonly isReadOnly?: boolean | undefined;
   /** True if the options files must run as for `zkServer.sh status`. Defaults to `isReadOnly`. */
   readonly isMonitoring?: boolean | undefined;
-  /** Returns true if the caller uses the property, for example because logback.xml references it. */
-  readonly isUsedByCaller?: (settings: Settings, property: string) => boolean;
+  /** Returns the properties that the caller uses, for example because logback.xml references them. */
+  readonly listUsedProperties?: (settings: Settings) => Iterable<string>;
 }
 
 /** The options `--port`, `--host`, `--data-dir` and `--memory`, or their equivalents in `startServer`. */

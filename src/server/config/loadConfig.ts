@@ -1,3 +1,4 @@
+import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ZabraError, type Notice } from "../../util/zabraError.ts";
 import { checkDataDirAccess, checkDataDirs } from "./dataDirChecks.ts";
 import { resolveDataDirs } from "./dataDirResolution.ts";
@@ -70,9 +71,16 @@ export function loadConfig(input: ConfigInput): LoadedConfig {
   try {
     return loadWithNotices(input, notices);
   } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    // The message quotes the configuration, and many commands print it to a terminal.
+    const safeError = new ZabraError(
+      escapeInvisible(error.reason),
+      escapeInvisible(error.advice),
+      error.details,
+    );
     // Attach the earlier warnings, which often explain the cause of the error.
-    if (error instanceof ZabraError) error.notices = notices.getAll();
-    throw error;
+    safeError.notices = notices.getAll();
+    throw safeError;
   }
 }
 

@@ -1,5 +1,6 @@
 import { tmpdir } from "node:os";
 import { getCurrentUser } from "../../node/currentUser.ts";
+import { assertDecodable } from "../../node/textFile.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 
 /** One logical line of a properties file. */
@@ -7,7 +8,8 @@ export interface PropertyEntry {
   readonly key: string;
   /** The unescaped value. As in Java, trailing whitespace is preserved; the zoo.cfg reader trims it. */
   readonly value: string;
-  /** The value as written in the file, with escapes intact. */
+  /** The key and the value as written in the file, with escapes intact. */
+  readonly rawKey: string;
   readonly rawValue: string;
   /** One-based number of the physical line on which the entry starts. */
   readonly line: number;
@@ -33,13 +35,20 @@ export function parseJavaProperties(source: string | Uint8Array): PropertyEntry[
   const text = typeof source === "string" ? source : Buffer.from(source).toString("latin1");
   const entries = new Map<string, PropertyEntry & { overriddenLines: number[] }>();
   for (const logicalLine of splitLogicalLines(text)) {
-    const { key, value, rawValue } = splitEntry(logicalLine);
+    const { key, value, rawKey, rawValue } = splitEntry(logicalLine);
     const previous = entries.get(key);
     const overriddenLines = previous?.overriddenLines ?? [];
     if (previous !== undefined) overriddenLines.push(previous.line);
-    entries.set(key, { key, value, rawValue, line: logicalLine.line, overriddenLines });
+    entries.set(key, { key, value, rawKey, rawValue, line: logicalLine.line, overriddenLines });
   }
   return [...entries.values()];
+}
+
+/** Parses the result of `decodeText`. Throws a {@link ZabraError} for undecodable bytes outside comments. */
+export function parseDecodedProperties(text: string): PropertyEntry[] {
+  const entries = parseJavaProperties(text);
+  for (const { rawKey, rawValue, line } of entries) assertDecodable(rawKey + rawValue, line);
+  return entries;
 }
 
 function splitLogicalLines(text: string): LogicalLine[] {
@@ -84,13 +93,14 @@ export function hasLineContinuation(text: string): boolean {
   return backslashCount % 2 === 1;
 }
 
-function splitEntry({ text, line }: LogicalLine): Pick<PropertyEntry, "key" | "value" | "rawValue"> {
+function splitEntry({ text, line }: LogicalLine): Omit<PropertyEntry, "line" | "overriddenLines"> {
   let keyEnd = 0;
   while (keyEnd < text.length && !"=: \t\f".includes(text[keyEnd])) keyEnd += text[keyEnd] === "\\" ? 2 : 1;
   keyEnd = Math.min(keyEnd, text.length);
   const separator = /^[ \t\f]*[=:]?[ \t\f]*/.exec(text.slice(keyEnd))?.[0] ?? "";
   const rawValue = text.slice(keyEnd + separator.length);
-  return { key: unescape(text.slice(0, keyEnd), line), value: unescape(rawValue, line), rawValue };
+  const rawKey = text.slice(0, keyEnd);
+  return { key: unescape(rawKey, line), value: unescape(rawValue, line), rawKey, rawValue };
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f: "\f" };
@@ -111,6 +121,11 @@ export function unescape(text: string, line: number): string {
     }
     return String.fromCharCode(Number.parseInt(escapeSequence.slice(1), 16));
   });
+}
+
+/** Returns the names in the `${name}` and `${name:-default}` references of the texts. */
+export function listPropertyReferences(texts: readonly string[]): string[] {
+  return texts.flatMap((text) => Array.from(text.matchAll(/\$\{([^${}]+?)(?:\}|:-)/g), ([, name]) => name));
 }
 
 /**

@@ -1,3 +1,5 @@
+import { parseDurationMs } from "../../util/durations.ts";
+import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { Notice, ZabraError, type MessageParts, type NoticeCode } from "../../util/zabraError.ts";
 import {
   decodeJavaInt,
@@ -22,7 +24,7 @@ import {
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Collects the notices from one configuration load, deduplicated by text. */
+/** Collects the notices from one configuration load, deduplicated by text and safe for a terminal. */
 export class ConfigNotices {
   readonly #noticeByText = new Map<string, Notice>();
 
@@ -43,20 +45,14 @@ export class ConfigNotices {
   }
 
   add(notice: Notice): void {
-    if (!this.#noticeByText.has(notice.text)) this.#noticeByText.set(notice.text, notice);
+    const { level, reason, hint, code, fingerprint, text } = notice;
+    if (this.#noticeByText.has(text)) return;
+    this.#noticeByText.set(
+      text,
+      new Notice(level, escapeInvisible(reason), escapeInvisible(hint), code, fingerprint),
+    );
   }
 }
-
-/** Milliseconds per time unit. */
-const MS_BY_UNIT: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  sec: 1000,
-  m: 60_000,
-  min: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
 
 /** Bytes per size unit. */
 const BYTES_BY_UNIT: Readonly<Record<string, number>> = { k: 1024, m: 1024 ** 2, g: 1024 ** 3 };
@@ -68,20 +64,15 @@ const SETTINGS_DISABLED_BY_ZERO = new Set<SettingName>([
   "autopurge.purgeInterval",
 ]);
 
-/**
- * Returns the unit suffixes (time or size) that apply to a setting, and the setting's native unit in
- * milliseconds or bytes. Returns null for unitless settings, such as tick counts.
- */
-function getSettingUnit(
-  name: SettingName,
-): { readonly units: Readonly<Record<string, number>>; readonly unitSize: number } | null {
-  if (name === "autopurge.purgeInterval") return { units: MS_BY_UNIT, unitSize: 3_600_000 };
-  if (/InKb$|^preAllocSize$/.test(name)) return { units: BYTES_BY_UNIT, unitSize: 1024 };
-  if (/^jute\.maxbuffer|Bytes$|^largeRequestThreshold$|sizeLimit$/.test(name))
-    return { units: BYTES_BY_UNIT, unitSize: 1 };
-  if (/(ms|millis|timeout|delay|interval)$/i.test(name) || name === "tickTime")
-    return { units: MS_BY_UNIT, unitSize: 1 };
-  return null;
+/** Converts a number with a time or size unit to the setting's own unit. Returns NaN for other text. */
+function convertUnit(name: SettingName, text: string): number {
+  const [, digits, prefix = ""] = /^([0-9]+(?:\.[0-9]+)?)\s*([kmg])(?:i?b)?$/.exec(text) ?? [];
+  const bytes = Number(digits) * BYTES_BY_UNIT[prefix];
+  if (name === "autopurge.purgeInterval") return parseDurationMs(text) / 3_600_000;
+  if (/InKb$|^preAllocSize$/.test(name)) return bytes / 1024;
+  if (/^jute\.maxbuffer|Bytes$|^largeRequestThreshold$|sizeLimit$/.test(name)) return bytes;
+  if (/(ms|millis|timeout|delay|interval)$/i.test(name) || name === "tickTime") return parseDurationMs(text);
+  return text.endsWith("k") ? Number(digits) * 1000 : Number.NaN;
 }
 
 /**
@@ -94,14 +85,7 @@ function inferNumber(name: SettingName, text: string): number | null {
     /^(unlimited|infinite|none|off|no|never|disabled|false)$/i.test(text)
   )
     return 0;
-  const [, digits, unit] = /^([0-9]+(?:\.[0-9]+)?)\s*([a-z]+)$/i.exec(text) ?? [];
-  const settingUnit = getSettingUnit(name);
-  if (digits === undefined) return null;
-  const lowercaseUnit = unit.toLowerCase();
-  if (settingUnit === null) return lowercaseUnit === "k" ? Number(digits) * 1000 : null;
-  const { units, unitSize } = settingUnit;
-  const unitKey = units === BYTES_BY_UNIT ? lowercaseUnit.replace(/i?b$/, "") : lowercaseUnit;
-  const value = unitKey in units ? (Number(digits) * units[unitKey]) / unitSize : Number.NaN;
+  const value = convertUnit(name, text.toLowerCase());
   return Number.isInteger(value) ? value : null;
 }
 

@@ -1,8 +1,9 @@
 import { dirname, join } from "node:path";
+import { normalizeName } from "../../util/similarNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
 import { isWildcardHost } from "./hostNames.ts";
-import { isUsedByJaas } from "./saslAndJaasConfig.ts";
+import { listJaasProperties } from "./saslAndJaasConfig.ts";
 import { nonServerSettings } from "./settings/otherProperties.ts";
 import { Settings, type SourcedValue } from "./settingsStore.ts";
 import {
@@ -11,12 +12,13 @@ import {
   getSettingSpec,
   isNonServerSetting,
   isSettingName,
+  SETTING_SPECS,
   type SettingName,
 } from "./settingsTable.ts";
 import {
   findMisspelledSetting,
   findSimilarName,
-  normalizeName,
+  getStandardWords,
   splitIntoWords,
 } from "./spellingSuggestions.ts";
 
@@ -92,13 +94,15 @@ export function checkUnknownSettings(settings: Settings, input: ConfigInput): vo
   for (const [name, setting] of settings.byName)
     if (findSettingSpec(name) === undefined)
       reportProblem(name, setting, `unknown setting ${name}${formatNameSuggestion(name)}`);
+  let usedProperties: ReadonlySet<string> | undefined;
   for (const [property, setting] of settings.properties) {
     const problem = describeUnknownProperty(settings, property, setting.value);
-    if (
-      problem !== null &&
-      !isUsedByJaas(settings, property) &&
-      input.isUsedByCaller?.(settings, property) !== true
-    )
+    if (problem === null) continue;
+    usedProperties ??= new Set([
+      ...listJaasProperties(settings),
+      ...(input.listUsedProperties?.(settings) ?? []),
+    ]);
+    if (!usedProperties.has(property))
       reportProblem(property.replace(/^(zookeeper\.){1,2}/, ""), setting, problem);
   }
   // DIFFERS: ZooKeeper ignores unknown settings, so a misspelled security setting silently leaves the server
@@ -142,11 +146,17 @@ const LISTEN_ADDRESS_PATTERN = /^(client|server)?(port)?(bind|listen)(addr|addre
 
 /** Returns the listen address setting that an unknown name was probably meant to be. */
 function findIntendedAddress(name: string, value: string): SettingName | undefined {
-  const similarName = isSettingName(name) ? name : findSimilarName(name);
   // A number or a boolean is not an address.
   if (/^(\d+|true|false)$/i.test(value)) return undefined;
+  const similarName = isSettingName(name) ? name : (findSimilarName(name) ?? findMisspelledSetting(name));
   if (similarName !== undefined && getSettingSpec(similarName).type === "host") return similarName;
-  return LISTEN_ADDRESS_PATTERN.test(normalizeName(name)) ? "clientPortAddress" : undefined;
+  if (LISTEN_ADDRESS_PATTERN.test(normalizeName(name))) return "clientPortAddress";
+  // Allow one extra word, as in `zk.clientPortAddress`.
+  const words = getStandardWords(name);
+  return SETTING_SPECS.find((spec) => {
+    const specWords = spec.type === "host" ? getStandardWords(spec.name) : null;
+    return specWords?.length === words.length - 1 && specWords.every((word) => words.includes(word));
+  })?.name;
 }
 
 /** Returns true if the server would listen on another address than the intended, restricted one. */

@@ -1,12 +1,9 @@
-import { readFileSync } from "node:fs";
+import { readUserFile } from "../../node/textFile.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
 import type { TlsRole } from "../tls/settings.ts";
 import type { TlsServerOptions } from "../tls/types.ts";
-
-/** Reads a key store, trust store or password file for the client ports. */
-export const readStoreFile = (path: string): Buffer => readFileSync(path);
 
 /** Whether a client port uses TLS. If none does, `ssl.*` has no effect and its files are not opened. */
 export function isTlsEnabled({ network }: ServerConfig): boolean {
@@ -22,7 +19,7 @@ export async function openClientStores({ tls }: ServerConfig, role?: TlsRole): P
   const { createSecureContext } = await import("node:tls");
   const { buildSecureContextOptions } = await import("../tls/secureContext.ts");
   try {
-    const options = buildSecureContextOptions(tls.settings, readStoreFile, undefined, role);
+    const options = buildSecureContextOptions(tls.settings, readUserFile, undefined, role);
     createSecureContext(options.context);
     return options;
   } catch (error) {

@@ -2,11 +2,11 @@ import type { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { connect, createSecureContext, type SecureContext } from "node:tls";
 import { clearTimeout, setTimeout, wallMs } from "../../node/realTime.ts";
+import { readUserFile } from "../../node/textFile.ts";
 import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { QuorumTlsConfig } from "../config/serverConfig.ts";
-import { readStoreFile } from "../net/clientTlsStores.ts";
 import { LookupCache } from "../net/lookupCache.ts";
 import { TlsAcceptor } from "../tls/acceptor.ts";
 import { StoreMonitor } from "../tls/certificateReload.ts";
@@ -87,10 +87,10 @@ export class QuorumTls {
     const { keyStoreName } = selectStores(settings, "client");
     this.#connectionInfo = { peer: "other server", prefix: "ssl.quorum.", isOutbound: true, keyStoreName };
     const hasSharedStores = settings.clientKeyStore === undefined && settings.serverTrustStore === undefined;
-    const options = buildSecureContextOptions(settings, readStoreFile);
+    const options = buildSecureContextOptions(settings, readUserFile);
     const outboundOptions = hasSharedStores
       ? options
-      : buildSecureContextOptions(settings, readStoreFile, wallMs(), "client");
+      : buildSecureContextOptions(settings, readUserFile, wallMs(), "client");
     const warnings = new Map(
       [...options.warnings, ...outboundOptions.warnings].map((warning) => [warning.text, warning]),
     );
@@ -123,7 +123,7 @@ export class QuorumTls {
       if (hasSharedStores) applyOutbound(newOptions);
       this.#acceptor.setContext(newOptions);
     };
-    const reloadOptions = { settings, readFile: readStoreFile, isOn: config.shouldReload, log };
+    const reloadOptions = { settings, readFile: readUserFile, isOn: config.shouldReload, log };
     this.#storeMonitors = [
       new StoreMonitor(options, { ...reloadOptions, apply: applyInbound }),
       ...(hasSharedStores

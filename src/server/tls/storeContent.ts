@@ -35,5 +35,5 @@ export class StoreFormatError extends Error {
 /** Thrown when the password does not decrypt the store or one of its keys. */
 export class StorePasswordError extends Error {}
 
-/** Reads an entire file. This is `readFileSync` from `node:fs`, or a stub in tests. */
+/** Reads an entire file. This is `readUserFile`, or a stub in tests. */
 export type ReadFile = (path: string) => Uint8Array;

@@ -12,7 +12,7 @@ describe("buildConnectOptions", () => {
   beforeEach(() => (tempDir = mkdtempSync(join(tmpdir(), "zabra-tools-"))));
   afterEach(() => rmSync(tempDir, { recursive: true }));
 
-  const writeTempFile = (name: string, text: string): string => {
+  const writeTempFile = (name: string, text: string | Uint8Array): string => {
     writeFileSync(join(tempDir, name), text);
     return join(tempDir, name);
   };
@@ -31,8 +31,23 @@ describe("buildConnectOptions", () => {
     expect(parseOptions("-Dzookeeper.client.secure=false").tls).to.equal(undefined);
   });
 
+  it("rejects a TLS switch that is neither true nor false", () => {
+    for (const name of ["zookeeper.client.secure", "zookeeper.ssl.hostnameVerification"]) {
+      const file = writeTempFile("client.properties", `zookeeper.client.secure=true\n${name}=true # note`);
+      expect(() => parseOptions("-client-configuration", file)).to.throw(
+        `${name} is "true # note"; use true`,
+      );
+    }
+  });
+
+  it("rejects undecodable bytes outside comments", () => {
+    const file = writeTempFile("latin1", Buffer.from("# é\ndigest:b:é\n", "latin1"));
+    for (const option of ["--auth-file", "-client-configuration"])
+      expect(() => parseOptions(option, file)).to.throw(/latin1 line 2 contains .*; save the file as UTF-8$/);
+  });
+
   it("reads credentials from --auth, --auth-file and the JAAS file", () => {
-    const authFile = writeTempFile("logins", "# who we are\ndigest:b:secret\n");
+    const authFile = writeTempFile("logins", "\ufeff# who we are\r\n \r\ndigest:b:secret \r\n");
     const jaas = writeTempFile(
       "jaas",
       'Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="u" password="p"; };',

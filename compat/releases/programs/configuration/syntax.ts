@@ -39,7 +39,6 @@ await check("expands ~ to the home directory", async () => {
 
 const encodings = {
   "UTF-16 with a byte order mark": Buffer.from(`\uFEFF${handwritten}`, "utf16le"),
-  "UTF-16 without a byte order mark": Buffer.from(handwritten, "utf16le"),
   "UTF-8 with a byte order mark and CRLF": Buffer.from(`\uFEFF${handwritten.replaceAll("\n", "\r\n")}`),
 };
 

@@ -1,10 +1,10 @@
 import { createHash, randomUUID } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { formatHex, parseHex } from "../../../../protocol/zxidAndHex.ts";
 import { parseLogName, parseSnapshotName } from "../../../core/storage/fileNames.ts";
 import { copyFileAccess, dataFileMode } from "../../../node/fileAccess.ts";
+import { readTextFile } from "../../../node/textFile.ts";
 import { rename } from "../../../server/disk/platformFileOps.ts";
 import { isError } from "../../../util/errorInspection.ts";
 import { findDataDir } from "../../storedData/dataDirLoader.ts";
@@ -149,7 +149,7 @@ export function readRecord(dir: string): { number: number; zxid: bigint; record:
   let sequenceNumber = 0;
   let zxid = 0n;
   try {
-    const fields: Record<string, unknown> = JSON.parse(readFileSync(getBackupRecordPath(dir), "utf8"));
+    const fields: Record<string, unknown> = JSON.parse(readTextFile(getBackupRecordPath(dir)));
     sequenceNumber = parseInteger(fields["number"]);
     zxid = parseZxid(fields["zxid"]);
     return { number: sequenceNumber, zxid, record: parseRecord(fields, sequenceNumber) };

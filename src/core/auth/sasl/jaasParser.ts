@@ -122,6 +122,11 @@ class TokenCursor {
   expectWord(expected: string): JaasToken {
     const token = this.#tokens[this.#position];
     if (token.kind !== "word") throw this.createError(token, expected);
+    if (token.text.includes("\ufffd"))
+      throw new ZabraError(
+        `${this.#fileName}:${token.line}: found bytes that are not valid UTF-8`,
+        "save the file as UTF-8",
+      );
     this.#position++;
     return token;
   }
@@ -194,7 +199,7 @@ const wordPattern = /(?:[^\s{};="'/#]|\/(?![/*]))+/y;
  */
 function tokenizeJaas(text: string, fileName: string): JaasToken[] {
   const tokens: JaasToken[] = [];
-  let offset = text.startsWith("\ufeff") ? 1 : 0;
+  let offset = 0;
   let line = 1;
   const matchAt = (pattern: RegExp): string | null => {
     pattern.lastIndex = offset;
@@ -212,6 +217,9 @@ function tokenizeJaas(text: string, fileName: string): JaasToken[] {
     }
     if (lexeme === null) {
       lexeme = matchAt(wordPattern);
+      // Otherwise, the quotes would silently become part of a password.
+      if (/^[\u2018-\u201f\u00ab\u00bb]/.test(lexeme ?? ""))
+        throw new ZabraError(`${fileName}:${line}: found a typographic quote`, 'use " instead');
       if (lexeme !== null) tokens.push({ kind: "word", text: lexeme, line });
     }
     if (lexeme === null) {

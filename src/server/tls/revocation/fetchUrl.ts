@@ -1,10 +1,10 @@
 import type { X509Certificate } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream";
 import type { SecureContext } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { clearTimeout, setTimeout } from "../../../node/realTime.ts";
+import { readUserFileAsync } from "../../../node/textFile.ts";
 import {
   getAggregatedErrors,
   getErrorCode,
@@ -36,7 +36,7 @@ export async function fetchUrl(
   body?: Uint8Array,
   trustStore: readonly X509Certificate[] = [],
 ): Promise<Uint8Array> {
-  if (/^file:/i.test(url)) return readFile(fileURLToPath(url));
+  if (/^file:/i.test(url)) return readUserFileAsync(fileURLToPath(url), maxCrlBytes);
   if (!/^https?:/i.test(url)) throw new Error("only http, https and file URLs are supported");
   const controller = new AbortController();
   const onIdleTimeout = (): void =>

@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { createSecureContext, rootCertificates, type SecureContext } from "node:tls";
 import { wallMs } from "../../../node/realTime.ts";
+import { decodeText, readUserFileAsync } from "../../../node/textFile.ts";
 import { hasIssuerCycle, parseCaBundle } from "../../../node/tlsIssuerCycles.ts";
 import { selectAnchors } from "../certificationPath.ts";
 
@@ -36,7 +36,13 @@ export function getHttpsTrust(trustStore: readonly X509Certificate[]): Promise<H
 
 async function loadHttpsTrust(trustStore: readonly X509Certificate[]): Promise<HttpsTrust> {
   const paths = [process.env["NODE_EXTRA_CA_CERTS"], process.env["SSL_CERT_FILE"], ...systemBundlePaths];
-  const bundles = await Promise.all(paths.map((path = "") => readFile(path, "latin1").catch(() => "")));
+  const bundles = await Promise.all(
+    paths.map((path = "") =>
+      readUserFileAsync(path)
+        .then(decodeText)
+        .catch(() => ""),
+    ),
+  );
   const systemCas = parseCaBundle(bundles.join(""));
   const roots: X509Certificate[] = [];
   const intermediates: X509Certificate[] = [];

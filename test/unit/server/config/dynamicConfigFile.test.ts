@@ -58,6 +58,15 @@ describe("dynamic configuration files", () => {
     return readFileSync(join(dir, name), "utf8");
   }
 
+  it("keep the meaning of escaped keys and blank values when zoo.cfg is rewritten", () => {
+    writeFileSync(file, `${readFileText("zoo.cfg")}\nsasl.user.a\\:b=c\nblank=\\ \n`);
+    const { properties } = loadConfig({ file });
+    createDynamicFiles().saveCommitted(QuorumConfig.fromText(serverLines.join("\n")).withVersion(1n), true);
+    const rewrittenProperties = loadConfig({ file }).properties;
+    for (const name of ["zookeeper.sasl.user.a:b", "zookeeper.blank"])
+      expect(rewrittenProperties.get(name)?.value).to.be.a("string").that.equals(properties.get(name)?.value);
+  });
+
   it("replace the server lines in zoo.cfg once a configuration is committed", () => {
     const config = QuorumConfig.fromText(serverLines.join("\n")).withVersion(0x100000000n);
     createDynamicFiles().saveProposed(config);

@@ -327,6 +327,7 @@ describe("the security configuration", function () {
     "clientportaddress=localhost",
     "bindAddress=10.0.0.1",
     "bind=10.0.0.1",
+    "zk.clientPortAddress=10.0.0.1",
     "admin.host=10.0.0.1",
     "metricsProvider.httpAddress=127.0.0.1",
   ])

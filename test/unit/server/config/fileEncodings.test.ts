@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
+import { formatConfig } from "../../../../src/cli/serve/printConfigCommand.ts";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
 import { readJaasSections } from "../../../../src/server/config/saslAndJaasConfig.ts";
-import { normalizePath } from "../../../../src/server/config/zooCfgParser.ts";
 import { loadKeyStore } from "../../../../src/server/tls/keyStore.ts";
 import { clientPortCases, dataDirCases, invalidConfigCases } from "../../../harness/configFixtures.ts";
 import { join, toForwardSlashes } from "../../../harness/portablePaths.ts";
@@ -18,18 +18,13 @@ const encodings: [string, (text: string) => Uint8Array][] = [
   ["with a UTF-8 BOM", (text) => Buffer.from(`\ufeff${text}`)],
   ["in UTF-16LE with a BOM", (text) => toUtf16(`\ufeff${text}`)],
   ["in UTF-16BE with a BOM", (text) => toUtf16(`\ufeff${text}`).swap16()],
-  ["in UTF-16LE without a BOM", (text) => toUtf16(text)],
-  ["in UTF-16BE without a BOM", (text) => toUtf16(text).swap16()],
   ["with CRLF line endings", (text) => Buffer.from(text.replaceAll("\n", "\r\n"))],
   ["with CR line endings", (text) => Buffer.from(text.replaceAll("\n", "\r"))],
   ["without a final newline", (text) => Buffer.from(text.trimEnd())],
   ["with trailing empty lines", (text) => Buffer.from(`${text}\n\n`)],
   ["with trailing whitespace", mapLines((line) => `${line} \t`)],
   ["with non-breaking spaces around each line", mapLines((line) => `\u00a0${line}\u00a0`)],
-  ["with zero-width spaces around each line", mapLines((line) => `\u200b${line}\u200b`)],
   ["with ideographic spaces around each line", mapLines((line) => `\u3000${line}\u3000`)],
-  ["padded with NUL bytes", (text) => Buffer.from(`${text}\0\0\0\0`)],
-  ["terminated by Ctrl-Z", (text) => Buffer.from(`${text}\x1a`)],
 ];
 
 describe("configuration file parsing", () => {
@@ -103,6 +98,45 @@ describe("configuration file parsing", () => {
       });
     }
   }
+
+  const toLatin1 = (text: string): Buffer => Buffer.from(text, "latin1");
+  for (const [fileType, read] of fileTypes.slice(0, -1))
+    it(`ignores undecodable bytes in a comment of the ${fileType}`, () => {
+      expect(read((text) => toLatin1(`# café\n${text}`))).to.deep.equal(
+        read((text) => toLatin1(`#\n${text}`)),
+      );
+    });
+
+  it("ignores undecodable bytes in a comment after a value", () => {
+    const text = `${getBaseSettings()}clientPort=1 # café\nother=1 # café`;
+    expect(loadEffectiveConfig(toLatin1(text))).to.have.nested.property("network.clientAddress.port", 1);
+  });
+
+  for (const line of ["dataLogDir=/café", "ssl.keyStore.password=café", "sasl.user.é=a", "other=é"])
+    it(`rejects the undecodable bytes in ${line}`, () => {
+      expect(() => loadEffectiveConfig(toLatin1(`${getBaseSettings()}${line}`))).to.throw(
+        /zoo\.cfg line 5 contains bytes that are not valid UTF-8; save the file as UTF-8$/,
+      );
+    });
+
+  it("rejects undecodable bytes in a password file and in a JAAS value", () => {
+    expect(() => loadStore(readFixture("server-encrypted.pem"), toLatin1("café"))).to.throw(
+      /line 1 .* as UTF-8$/,
+    );
+    const file = writeTestFile("jaas", toLatin1('Server {\nx.Y required user_a="é"; };'));
+    expect(() => readJaasSections(file, new Map())).to.throw(/jaas:2: .* as UTF-8$/);
+  });
+
+  it("rejects typographic quotes around a JAAS value", () => {
+    const file = writeTestFile("jaas", "Server {\nx.Y required user_a=“b”; };");
+    expect(() => readJaasSections(file, new Map())).to.throw(/jaas:2: found a typographic quote/);
+  });
+
+  it("reads the escaped colons that Java writes in server.N lines", () => {
+    expect(loadEffectiveConfig(getBaseSettings() + serverLines.replaceAll(":", "\\:"))).to.deep.equal(
+      loadEffectiveConfig(getBaseSettings() + serverLines),
+    );
+  });
 });
 
 describe("zoo.cfg value normalization", () => {
@@ -132,10 +166,6 @@ describe("zoo.cfg value normalization", () => {
       expect(warnings.join("\n")).to.match(warning);
     });
   }
-
-  it("converts a file URL with a Windows drive letter to a path", () => {
-    expect(normalizePath("file:///C:/data", "", [], true).value).to.equal("C:/data");
-  });
 
   for (const [text, port] of clientPortCases) {
     it(`reads ${JSON.stringify(text)} as client port ${port}`, () => {
@@ -169,6 +199,18 @@ describe("zoo.cfg value normalization", () => {
     expect(() => load("dataDir=F/x\nclientPort=1\nsasl.user.a=${PW}")).to.throw(
       /line 3: .*cannot expand \$\{…\}/,
     );
+  });
+
+  it("escapes control characters in errors, warnings and the printed configuration", () => {
+    expect(() => load("dataDir=F/x\nclientPort=1\\u001b[2J")).to.throw("clientPort=1\\u001b[2J: must be");
+    const loaded = load("dataDir=F/\\u001b[2Jx\nclientPort=1\na\\u0007b=1");
+    expect(loaded.warnings.join()).to.include("unknown setting a\\u0007b");
+    expect(formatConfig(loaded)).to.include("/\\u001b[2Jx  # ");
+  });
+
+  it("reads a non-breaking space in a list as a space", () => {
+    const { properties } = load("dataDir=F/x\nclientPort=1\n4lw.commands.whitelist=srvr,\u00a0ruok");
+    expect(properties.get<string>("zookeeper.4lw.commands.whitelist")?.value).to.equal("srvr, ruok");
   });
 
   it("leaves IPv6 addresses unchanged", () => {

@@ -70,7 +70,7 @@ describe("the server's JAAS file", () => {
     const loginModule = "org.apache.kafka.common.security.plain.PlainLoginModule required";
     writeFileSync(
       jaasPath,
-      `Server {\n  ${loginModule}\n  username="admin"\n  password="c"\n  user_admin＝“c”；\n};`,
+      `Server {\n  ${loginModule}\n  username="admin"\n  password="c"\n  user_admin="c";\n};`,
     );
     const { config, warnings } = load(jaasPath);
     expect(warnings).to.deep.equal([]);

@@ -342,7 +342,7 @@ describe("logback.xml support", () => {
       ["a missing include", '<include file="no.xml"/>', /cannot read no\.xml/],
       ["a missing properties file", '<property file="no.properties"/>', /cannot read no\.properties/],
       ["a file that includes itself", '<include resource="logback.xml"/>', /includes itself/],
-      ["malformed XML", "\n<appender>", /line 4: unexpected <\/configuration>/],
+      ["malformed XML", "\n<appender>", /line 4: malformed XML \(unexpected close tag/],
       [
         "a property that expands exponentially",
         '<property name="x" value="${x}${x}"/>'.repeat(40),

@@ -59,7 +59,16 @@ describe("loadConfig for an ensemble member", () => {
     });
   }
 
-  for (const text of ["1.0", "id: 1", "server.1", '"1",', "# a note\n1", "1 # a note"]) {
+  it("rejects a myid that is not a plain number, and does not print a long one", () => {
+    const loadMyid = (text: string) => () => {
+      writeFileSync(join(dir, "myid"), text);
+      load("server.1=127.0.0.1:1:2\nserver.2=b:1:2");
+    };
+    expect(loadMyid("id: 1")).to.throw('myid: "id: 1" is not a number');
+    expect(loadMyid("1".repeat(100_000))).to.throw("myid: a string of 100000 characters is not a number");
+  });
+
+  for (const text of ["# a note\n1", " 1 \r\n"]) {
     it(`reads the server ID from a myid file that contains ${JSON.stringify(text)}`, () => {
       writeFileSync(join(dir, "myid"), text);
       expect(load("server.1=127.0.0.1:1:2\nserver.2=b:1:2").config.ensemble?.sid).to.equal(1n);

@@ -52,7 +52,10 @@ describe("data directory resolution after an upgrade", () => {
       "a trailing backslash",
       (baseDir) => [`${baseDir}/x\\\ntickTime=2000`, `${baseDir}/xtickTime=2000`, `${baseDir}/x`],
     ],
-    ["a trailing non-breaking space", (baseDir) => [`${baseDir}/x\u00a0`, `${baseDir}/xÂ`, `${baseDir}/x`]],
+    [
+      "a trailing non-breaking space",
+      (baseDir) => [`${baseDir}/x\u00a0`, `${baseDir}/xÂ\u00a0`, `${baseDir}/x`],
+    ],
   ];
   for (const [name, buildPaths] of cases) {
     it(`finds existing data at the literal path if dataDir contains ${name}`, () => {
