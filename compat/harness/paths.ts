@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { homedir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -20,3 +21,11 @@ export const controlVersion: string = readFileSync(getLauncher("apache.version")
 
 /** The server kind that runs `controlVersion` regardless of APACHE_VERSION. */
 export const controlKind: string = `apache-${controlVersion}`;
+
+/** The class path of `controlVersion`. compat/launch/apache downloads the jars on first use. */
+export const controlClassPath: string = join(
+  process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
+  "zabra",
+  controlKind,
+  "*",
+);

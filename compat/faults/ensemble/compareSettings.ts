@@ -1,5 +1,6 @@
 // Tests `zabra --check-config --compare` against a real Apache ZooKeeper, with and without its AdminServer.
-// APACHE_VERSION selects the release.
+// APACHE_VERSION selects the release. Also compares how both servers read the files that Java writes.
+// SEED selects other files.
 //   npx tsx compat/faults/ensemble/compareSettings.ts
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, writeFileSync } from "node:fs";
@@ -7,8 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
+import { compareStoredFiles } from "../../comparisons/properties/storedFiles.ts";
 import { Ensemble } from "../../harness/ensemble.ts";
-import { controlVersion, tlsFixtureDir, zabraBin } from "../../harness/paths.ts";
+import { controlClassPath, controlVersion, tlsFixtureDir, zabraBin } from "../../harness/paths.ts";
 import { allocatePort, createStandalone, type Server, type ServerOptions } from "../../harness/server.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "zabra-compare-"));
@@ -118,4 +120,9 @@ for (const hasAdminServer of [true, false]) {
   );
   await server.stop();
 }
+// Only the control version is certain to be downloaded by now.
+if ((process.env["APACHE_VERSION"] ?? controlVersion) === controlVersion)
+  await check("reads the files that Properties.store writes as ZooKeeper does", () =>
+    Promise.resolve(compareStoredFiles(directory, controlClassPath, Number(process.env["SEED"] ?? 1), 300)),
+  );
 finishAndExit(directory);
