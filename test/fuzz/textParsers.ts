@@ -108,7 +108,7 @@ export const textParsers: readonly TextParser[] = [
   },
   {
     name: "text encodings",
-    samples: ["a=b\r\nc=\xe4\0\n\x1a", "\xff\xfea\0=\0b\0\n\0", "abcd=1\ne\0=\0f\0"],
+    samples: ["a=b\r\nc=\xe4\n", "\xff\xfea\0=\0b\0\n\0", "\xef\xbb\xbfa=\xc3\xa4"],
     regressions: [`abcd=${repeatToLimit("\0")}b`],
     parse: (text) => decodeText(Buffer.from(text, "latin1")),
   },
