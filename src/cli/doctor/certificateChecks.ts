@@ -1,8 +1,8 @@
 import type { X509Certificate } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { wallMs } from "../../node/realTime.ts";
+import { readUserFile } from "../../node/textFile.ts";
 import type { EnsembleConfig } from "../../server/config/serverConfig.ts";
-import { readStoreFile } from "../../server/net/clientTlsStores.ts";
 import { selectKeys } from "../../server/tls/keySelection.ts";
 import { formatSubject } from "../../server/tls/keyStore.ts";
 import { isUsableFor } from "../../server/tls/keyUsageAndValidity.ts";
@@ -37,11 +37,11 @@ async function checkCertificateRole(
   role: TlsRole,
 ): Promise<Finding | null> {
   const nowMs = wallMs();
-  const { keys } = buildSecureContextOptions(settings, readStoreFile, nowMs, role);
+  const { keys } = buildSecureContextOptions(settings, readUserFile, nowMs, role);
   const oppositeRole = role === "client" ? "server" : "client";
   const { trustedCertificates, trustStoreName } = buildSecureContextOptions(
     settings,
-    readStoreFile,
+    readUserFile,
     nowMs,
     oppositeRole,
   );

@@ -1,9 +1,9 @@
-import { readFileSync } from "node:fs";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { GetDataResponse, ReconfigRequest } from "../../../protocol/records/client.ts";
 import { sortInPropertiesOrder } from "../../core/jvm/propertiesOrder.ts";
-import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
-import { getErrorCode } from "../../util/errorInspection.ts";
+import { decodeText, readUserFile } from "../../node/textFile.ts";
+import { parseDecodedProperties, type PropertyEntry } from "../../server/config/propertiesFileParser.ts";
+import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { configPath } from "../../util/znodePaths.ts";
 import { createUsageError, parseInt64, type ParsedShellArgs, type ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
@@ -31,7 +31,7 @@ const configCommand: ShellCommand = {
 
 /** Returns the version and the connect string, like `ConfigUtils.getClientConfigStr`. */
 function formatClientConfig(text: string): string {
-  const values = new Map(parseJavaProperties(text).map(({ key, value }) => [key, value.trim()]));
+  const values = new Map(parseDecodedProperties(text).map(({ key, value }) => [key, value.trim()]));
   const clientAddresses = sortInPropertiesOrder(values.keys())
     .filter((key) => key.startsWith("server."))
     .map((key) => {
@@ -87,14 +87,14 @@ function buildReconfigRequest(options: ParsedShellArgs["options"]): ReconfigRequ
 /** Reads the entries of a dynamic configuration file. The leader validates the server entries. */
 function readMembers(file: string): string {
   const createError = (reason: string): CliError => new CliError(`Error processing ${file}${reason}`);
-  let bytes: Uint8Array;
+  let entries: PropertyEntry[];
   try {
-    bytes = readFileSync(file);
+    entries = parseDecodedProperties(decodeText(readUserFile(file)));
   } catch (error) {
-    const isMissing = getErrorCode(error) === "ENOENT";
-    throw createError(`${file} (${isMissing ? "No such file or directory" : "Permission denied"})`);
+    const code = getErrorCode(error);
+    if (code === "ENOENT") throw createError(`${file} (No such file or directory)`);
+    throw createError(`${file} (${code === "EACCES" ? "Permission denied" : getErrorMessage(error)})`);
   }
-  const entries = parseJavaProperties(bytes);
   const unknownEntry = entries.find(({ key }) => !/^(server|group|weight)(\.|$)|^version$/.test(key));
   if (unknownEntry !== undefined) throw createError(`Unrecognised parameter: ${unknownEntry.key}`);
   return entries.map(({ key, value }) => `${key}=${value.trim()}`).join("\n");

@@ -1,7 +1,8 @@
 import { basename } from "node:path";
 import { splitShellArgs } from "../../node/shellQuote.ts";
-import { isPresent, readTextFile } from "../../node/textFile.ts";
+import { assertDecodableOutsideComments, isPresent, readTextFile } from "../../node/textFile.ts";
 import { bytesPerMebibyte, toMebibytes } from "../../util/byteSizes.ts";
+import { normalizeName } from "../../util/similarNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { getTotalMemoryBytes, type MemoryLimit } from "../runtime/limits/memoryMonitor.ts";
 import { isNodeHeapSizeSet } from "../runtime/limits/v8HeapLimit.ts";
@@ -17,7 +18,6 @@ import {
   SETTING_SPECS,
   type SettingName,
 } from "./settingsTable.ts";
-import { normalizeName } from "./spellingSuggestions.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
 
 /**
@@ -103,7 +103,7 @@ function rejectMalformedOptions(sources: readonly JvmOptionSource[]): void {
 function expandSourceArgumentFiles(source: JvmOptionSource, notices: ConfigNotices): JvmOptionSource {
   const args = expandArgumentFiles(source.args, (file) => {
     try {
-      return readTextFile(file);
+      return assertDecodableOutsideComments(readTextFile(file));
     } catch (error) {
       if (!(error instanceof ZabraError)) throw error;
       const prefixedError = error.withPrefix(`${source.origin}: the argument file ${file} `);

@@ -1,9 +1,14 @@
 // DIFFERS: ZooKeeper's scripts continue after an options file that is unreadable or fails, so the server
 // starts without the file's security options.
-import { existsSync, lstatSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { existsSync, lstatSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { splitShellArgs } from "../../node/shellQuote.ts";
-import { isPresent, readTextFile } from "../../node/textFile.ts";
+import {
+  assertDecodableOutsideComments,
+  isPresent,
+  readTextFile,
+  readUserFile,
+} from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
@@ -239,7 +244,7 @@ function readShellFile(path: string, configFile: string): OptionsFile | null {
   let bytes = Buffer.alloc(0);
   let text: string;
   try {
-    text = readTextFile(path, (name) => (bytes = readFileSync(name)));
+    text = assertDecodableOutsideComments(readTextFile(path, (name) => (bytes = readUserFile(name))));
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
     if (getErrorCode(error.cause) === "ENOENT")

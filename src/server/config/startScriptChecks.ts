@@ -1,6 +1,6 @@
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
-import { createFileError, isPresent } from "../../node/textFile.ts";
+import { createFileError, isPresent, readUserFile } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
@@ -208,7 +208,7 @@ class ScriptScanner {
     if (!this.#markVisited(script)) return [];
     let text = "";
     try {
-      if (statSync(script).isFile()) text = readFileSync(script, "latin1");
+      if (statSync(script).isFile()) text = readUserFile(script).toString("latin1");
     } catch (error) {
       if (isPresent(script))
         throw createFileError(`${script} may set JVM options, but cannot be read`, error);
