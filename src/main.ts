@@ -63,6 +63,8 @@ async function main(args: readonly string[]): Promise<number> {
       return runConsole(command.args);
     }
     case "status": {
+      if (command.format !== undefined)
+        return (await import("./cli/members/memberStatusCommand.ts")).runMemberStatus(command);
       const { runStatus } = await import("./cli/health/statusCommand.ts");
       return runStatus(command, process.stdout, process.stderr);
     }

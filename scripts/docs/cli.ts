@@ -12,11 +12,12 @@ const guideLinks: Readonly<Partial<Record<CommandName, string>>> = {
   ensemble: "[Running a local ensemble](../local-ensemble.md)",
   dev: "[Testing](../testing.md)",
   ...Object.fromEntries(
-    ["ls", "get", "set", "create", "delete", "stat", "tree", "du", "watch"].map((name) => [
-      name,
-      "[Znode commands](../shell.md#znode-commands)",
-    ]),
+    ["ls", "get", "set", "create", "delete", "stat", "tree", "du", "watch", "get-acl", "set-acl"].map(
+      (name) => [name, "[Znode commands](../shell.md#znode-commands)"],
+    ),
   ),
+  lock: "[Run a command under a lock](../shell.md#run-a-command-under-a-lock)",
+  sessions: "[Find the holder of a lock](../shell.md#find-the-holder-of-a-lock)",
   completion: "[Tab completion](../shell.md#tab-completion)",
   shell: "[The shell](../shell.md#the-shell)",
   console: "[The web console](../console.md)",
@@ -59,7 +60,10 @@ const exitCodeMeanings: Readonly<Record<number, string>> & Readonly<Record<ExitC
   34: "An ACL denied all or part of a znode command, or authentication failed.",
   35: "No server is available for a znode command.",
   36: "A znode command's write got no response or was interrupted, and may or may not have been applied.",
-  127: "The last command in `zabra shell` is unknown.",
+  37: "The lock of `zabra lock` was lost or in doubt while its command ran.",
+  125: "`zabra lock` could not acquire the lock.",
+  126: "`zabra lock` cannot execute its command.",
+  127: "`zabra lock` did not find its command, or the last command in `zabra shell` is unknown.",
   129: "SIGHUP interrupted a znode command.",
   130: "A second SIGINT interrupted the server's shutdown, or Ctrl-C interrupted a znode or shell command.",
   143: "A second SIGTERM interrupted the server's shutdown, or SIGTERM interrupted a znode command.",

@@ -91,7 +91,7 @@ export const variableGroups: readonly VariableGroup[] = [
       [
         "ZABRA_CONNECT_STRING",
         "`localhost:2181`",
-        "Default for `--server` in the znode commands, `status`, `shell`, `console`, `export`, `import` and `restore`.",
+        "Default for `--server` in the znode commands, `lock`, `status`, `shell`, `console`, `export`, `import` and `restore`.",
       ],
       [
         "CLIENT_JVMFLAGS",
@@ -99,6 +99,7 @@ export const variableGroups: readonly VariableGroup[] = [
         "Client properties as `-D` options. `JVMFLAGS`, `-D` arguments and `--client-configuration` " +
           "override them, in that order.",
       ],
+      ["ZABRA_LOCK_TOKEN", "none", "The fencing token, which `zabra lock` sets for its command."],
       ["ZABRA_HISTORY", "`~/.zabra_history`", "History file of the shell."],
       [
         "VISUAL EDITOR",

@@ -44,10 +44,13 @@ const commandConverters: {
     ...parseAdminAddress(host, port),
     live,
   }),
-  status: ({ positionals, tokens }, defines) => {
-    if (positionals.length > 0 && tokens.length > 0)
-      throw new ZabraError(`both a zoo.cfg and ${tokens[0].name} were specified`, "specify only one of them");
-    return { kind: "status", positional: positionals, defines, tokens };
+  status: ({ values: { all, json }, positionals, tokens }, defines) => {
+    // The other members are queried as a client would, so the TLS options apply even with a zoo.cfg.
+    const conflict = tokens.find(({ key }) => key === "server" || !(all || json));
+    if (positionals.length > 0 && conflict !== undefined)
+      throw new ZabraError(`both a zoo.cfg and ${conflict.name} were specified`, "specify only one of them");
+    const command = { kind: "status", positional: positionals, defines, tokens } as const;
+    return all || json ? { ...command, format: json ? "json" : "table" } : command;
   },
   txnlog: ({ values, positionals }) => ({ kind: "txnlog", files: positionals, json: values.json }),
   snapshot: ({ values: { json, du, path, depth, count }, positionals: files }) => {

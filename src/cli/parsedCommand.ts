@@ -65,6 +65,8 @@ export type Command =
       readonly defines: readonly string[];
       /** The connection options, which apply if there is no zoo.cfg. */
       readonly tokens: readonly OptionToken[];
+      /** Set to report on every member of the ensemble. */
+      readonly format?: "table" | "json";
     }
   /**
    * A client tool and the arguments that follow its name. Any -D options that preceded the name are listed

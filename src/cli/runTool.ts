@@ -25,6 +25,10 @@ const toolRunners: { readonly [Name in StrictToolName]: (args: ArgumentsOf<Name>
   create: async (args) => (await import("./znodes/writeCommands.ts")).runCreate(args),
   delete: async (args) => (await import("./znodes/writeCommands.ts")).runDelete(args),
   watch: async (args) => (await import("./znodes/watchCommand.ts")).runWatch(args),
+  "get-acl": async (args) => (await import("./znodes/aclCommands.ts")).runGetAcl(args),
+  "set-acl": async (args) => (await import("./znodes/aclCommands.ts")).runSetAcl(args),
+  lock: async (args) => (await import("./lock/command.ts")).runLock(args),
+  sessions: async (args) => (await import("./members/sessionsCommand.ts")).runSessions(args),
   completion: async (args) => (await import("./completion/command.ts")).runCompletion(args),
   help: async ({ positionals }) => printHelp(formatHelpFor(positionals.at(0))),
 };
@@ -34,8 +38,11 @@ async function parseAndRun<Name extends StrictToolName>(
   args: readonly string[],
 ): Promise<number> {
   const parsedArgs = parseArguments(commands[name], args);
-  if (!parsedArgs.tokens.some(({ key }) => key === "help")) return toolRunners[name](parsedArgs);
-  return printHelp(formatHelp(name));
+  // `zabra lock /a df -h` lacks its `--`, and must not exit with code 0 as if the command had run.
+  const isHelp = parsedArgs.tokens.some(
+    ({ key, position }) => key === "help" && (name !== "lock" || position < 2),
+  );
+  return isHelp ? printHelp(formatHelp(name)) : toolRunners[name](parsedArgs);
 }
 
 function printHelp(text: string): number {

@@ -18,6 +18,10 @@ const toolNames = [
   "tree",
   "du",
   "watch",
+  "get-acl",
+  "set-acl",
+  "lock",
+  "sessions",
   "help",
   "completion",
 ] as const;

@@ -146,16 +146,32 @@ const znodeOptions = {
   help: helpOption,
 };
 
+/** The connection options that apply to an AdminServer. They are copies, so that the help lists only these. */
+const adminClientOptions = {
+  tls: { ...connectionOptions.tls },
+  ca: { ...connectionOptions.ca },
+  cert: { ...connectionOptions.cert },
+  key: { ...connectionOptions.key },
+  auth: { ...connectionOptions.auth },
+  authFile: { ...connectionOptions.authFile },
+  clientConfiguration: { ...connectionOptions.clientConfiguration },
+  define: { ...connectionOptions.define },
+};
+
 const znodeArgument = { "<path>": "the path of the znode" };
 const subtreeArgument = { "[path]": "the root of the subtree (default: /)" };
 const valueFileOption = { ...createStringOption("<file>", "read the value from this file"), short: "-f" };
+const aclOption = {
+  ...createStringOption("<acl>", "comma-separated scheme:id:permissions entries"),
+  default: "world:anyone:cdrwa",
+};
 const ifVersionOption = {
   ...createStringOption("<n>", "fail unless the znode has this dataVersion"),
   // An empty value, as from an unset variable, must not count as version 0.
   parse: (value: string, name: string): number =>
     /^\d+$/.test(value)
       ? parseInteger(value, name, 0, 2 ** 31 - 1)
-      : throwInvalidValue(name, value, "a dataVersion, such as 0"),
+      : throwInvalidValue(name, value, "a version, such as 0"),
   short: "-v",
   defaultText: "any version",
 };
@@ -342,6 +358,8 @@ export const commands = {
       "[zoo.cfg]": "the configuration that the server was started with (default: query --server)",
     },
     options: {
+      all: { ...createFlagOption("print a table of all members of the ensemble"), short: "-a" },
+      json: createFlagOption("print one JSON object for each member of the ensemble"),
       // These are copies, so that the help does not refer to the connection options that need a session.
       server: { ...connectionOptions.server },
       tls: { ...connectionOptions.tls },
@@ -350,6 +368,20 @@ export const commands = {
       key: { ...connectionOptions.key },
       clientConfiguration: { ...connectionOptions.clientConfiguration },
       define: defineOption,
+      help: helpOption,
+    },
+  },
+  sessions: {
+    summary: "List the sessions of an ensemble with their addresses and ephemeral znodes",
+    syntax: "strict",
+    arguments: { "[path]": "list only the ephemeral znodes in this subtree, and their owners" },
+    options: {
+      from: {
+        ...createStringOption("<urls>", "comma-separated AdminServer URLs of the members"),
+        default: "http://127.0.0.1:8080",
+      },
+      json: jsonOption,
+      ...adminClientOptions,
       help: helpOption,
     },
   },
@@ -513,15 +545,7 @@ export const commands = {
         "allow deleting the last valid backup of an ensemble history, or a history that has not been " +
           "restored",
       ),
-      // A backup does not use the client port, so it takes only the options that apply to the AdminServer.
-      tls: { ...connectionOptions.tls },
-      ca: { ...connectionOptions.ca },
-      cert: { ...connectionOptions.cert },
-      key: { ...connectionOptions.key },
-      auth: { ...connectionOptions.auth },
-      authFile: { ...connectionOptions.authFile },
-      clientConfiguration: { ...connectionOptions.clientConfiguration },
-      define: { ...connectionOptions.define },
+      ...adminClientOptions,
       help: helpOption,
     },
   },
@@ -612,6 +636,7 @@ export const commands = {
     arguments: { "[path]": "the path of the znode (default: /)" },
     options: {
       recursive: { ...createFlagOption("list the full paths of all descendants"), short: "-R" },
+      long: { ...createFlagOption("add owners, sizes and times, and sort by sequence number"), short: "-l" },
       ...znodeOptions,
     },
   },
@@ -622,7 +647,13 @@ export const commands = {
       ...znodeArgument,
       "[value]": "the new value, or - for standard input",
     },
-    options: { file: valueFileOption, ifVersion: ifVersionOption, ...znodeOptions },
+    options: {
+      file: valueFileOption,
+      ifVersion: ifVersionOption,
+      create: createFlagOption("create the znode and its parents if they do not exist"),
+      acl: { ...aclOption, description: "with --create, the ACL of the new znodes" },
+      ...znodeOptions,
+    },
   },
   create: {
     summary: "Create a znode and print its path",
@@ -637,10 +668,7 @@ export const commands = {
         short: "-p",
       },
       sequential: { ...createFlagOption("append a sequence number to the name"), short: "-s" },
-      acl: {
-        ...createStringOption("<acl>", "comma-separated scheme:id:permissions entries"),
-        default: "world:anyone:cdrwa",
-      },
+      acl: aclOption,
       ephemeral: { ...createFlagOption("rejected with an explanation"), short: "-e", isHidden: true },
       ...znodeOptions,
     },
@@ -650,6 +678,7 @@ export const commands = {
     arguments: znodeArgument,
     options: {
       recursive: { ...createFlagOption("also delete all descendants"), short: "-r" },
+      force: { ...createFlagOption("succeed if the znode does not exist"), short: "-f" },
       ifVersion: ifVersionOption,
       ...znodeOptions,
     },
@@ -675,7 +704,35 @@ export const commands = {
   watch: {
     summary: "Print the changes in a subtree until interrupted",
     arguments: { "<path>": "the root of the subtree, which does not need to exist" },
-    options: znodeOptions,
+    options: {
+      count: {
+        ...createIntegerOption("exit after this many events", 1),
+        short: "-n",
+        defaultText: "no limit",
+      },
+      ...znodeOptions,
+    },
+  },
+  "get-acl": { summary: "Print the ACL of a znode", arguments: znodeArgument, options: znodeOptions },
+  "set-acl": {
+    summary: "Replace the ACL of a znode",
+    arguments: { ...znodeArgument, "<acl>": aclOption.description },
+    options: {
+      ifVersion: { ...ifVersionOption, description: "fail unless the znode has this aclVersion" },
+      ...znodeOptions,
+    },
+  },
+  lock: {
+    summary: "Run a command while holding a lock",
+    arguments: {
+      "<path>": "the znode of the lock, which is created if necessary",
+      "-- <command...>": "the program to run, and its arguments",
+    },
+    options: {
+      ...connectionOptions,
+      readOnly: { ...createFlagOption("rejected with an explanation"), isHidden: true },
+      help: helpOption,
+    },
   },
   completion: {
     summary: "Print a tab completion script for bash, zsh or fish",

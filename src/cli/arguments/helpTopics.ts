@@ -129,6 +129,7 @@ export const commandTopics: Readonly<
     examples: [
       ["List the top-level znodes", "zabra ls /"],
       ["List every path below a znode on another server", "zabra ls -R /app --server zk1:2181"],
+      ["List the holder of a lock, and then its waiters", "zabra ls -l /locks/nightly"],
     ],
     environment: clientEnvironment,
     exitCodes: subtreeExitCodes,
@@ -151,6 +152,7 @@ export const commandTopics: Readonly<
     notes: ["Put -- before a value that starts with a dash."],
     examples: [
       ["Replace a value", "zabra set /app/config timeout=30"],
+      ["Create a znode or replace its value", "zabra set --create /app/config timeout=30"],
       ["Write a file unless the znode has changed", "zabra set /app/config --file app.json --if-version 3"],
     ],
     environment: clientEnvironment,
@@ -183,6 +185,7 @@ export const commandTopics: Readonly<
     examples: [
       ["Delete a znode", "zabra delete /app/config"],
       ["Delete a subtree", "zabra delete -r /app"],
+      ["Delete a znode if it exists", "zabra delete -f /app/config"],
     ],
     environment: clientEnvironment,
     exitCodes: { ...znodeExitCodes, 32: "the znode has children", ...versionExitCode, ...writeExitCode },
@@ -212,14 +215,52 @@ export const commandTopics: Readonly<
         "after a lost connection or an expired session, and prints missed if changes may have gone " +
         "unreported.",
     ],
-    examples: [["Print the changes in a subtree", "zabra watch /app"]],
+    examples: [
+      ["Print the changes in a subtree", "zabra watch /app"],
+      ["Wait for one change", "zabra watch /app --count 1"],
+    ],
     environment: clientEnvironment,
     exitCodes: {
-      0: stoppedOnRequest,
+      0: "stopped on request, after --count events, or because the reader of the output has exited",
       1: znodeExitCodes[1],
       2: invalidInput,
       34: znodeExitCodes[34],
       35: "no server is available at startup",
+    },
+  },
+  "get-acl": {
+    group: "znodes",
+    examples: [["Print an ACL in the format that set-acl takes", "zabra get-acl /app/config"]],
+    environment: clientEnvironment,
+    exitCodes: znodeExitCodes,
+  },
+  "set-acl": {
+    group: "znodes",
+    examples: [
+      [
+        "Let everyone read a znode, and only yourself change it",
+        "zabra set-acl /app/config world:anyone:r,auth::cdrwa --auth-file credentials",
+      ],
+    ],
+    environment: clientEnvironment,
+    exitCodes: { ...znodeExitCodes, ...versionExitCode, ...writeExitCode },
+  },
+  lock: {
+    group: "znodes",
+    notes: [
+      "The command starts once the lock is free, with the fencing token in ZABRA_LOCK_TOKEN. The lock is " +
+        "held until the command's whole process group has exited. If no quorum responds for a third of " +
+        "the session timeout, the group gets SIGTERM, and at half of the timeout SIGKILL.",
+      "The exit code is that of the command, except for the codes below.",
+    ],
+    examples: [["Run a job on one host at a time", "zabra lock /locks/nightly -- ./nightly.sh"]],
+    environment: clientEnvironment,
+    exitCodes: {
+      2: invalidInput,
+      37: "the lock was lost or in doubt while the command ran",
+      125: "the lock could not be acquired, so the command was not started",
+      126: "the command cannot be executed",
+      127: "the command was not found",
     },
   },
   shell: {
@@ -363,18 +404,38 @@ export const commandTopics: Readonly<
     notes: [
       "Without a zoo.cfg, the command queries the servers that the znode commands use. If there are " +
         "several, each line starts with an address, and the command fails unless all report a role.",
+      "With --all or --json, it also queries the other members of the ensemble. If the member list has no " +
+        "client ports, it tries the port of the first server on each member's host.",
     ],
     environment: clientEnvironment,
     examples: [
       ["Print the role of the default server", "zabra status"],
       ["Print the role of the server at an address", "zabra status --server localhost:2181"],
       ["Print the role of the server that uses this configuration", "zabra status zoo.cfg"],
+      ["Print the role, version and last zxid of every member", "zabra status --all"],
     ],
     exitCodes: {
       0: "the server reported its role, which can be read-only",
       1: "the server does not respond or is not serving requests, or the configuration is invalid",
       2: invalidArguments,
     },
+  },
+  sessions: {
+    group: "monitor",
+    notes: [
+      "Each member knows only the addresses of its own clients. For voters that are not in --from, the " +
+        "command tries the same port on their hosts, without credentials, and warns if that fails.",
+      "Zabra omits protected paths unless you pass the superuser's credentials.",
+    ],
+    environment: [clientFlagsVariable],
+    examples: [
+      ["List all sessions", "zabra sessions"],
+      [
+        "List the holder of a lock, and then its waiters",
+        "zabra sessions /locks/nightly --from http://zk1:8080",
+      ],
+    ],
+    exitCodes: { 0: "success", 1: "a server in --from did not respond", 2: invalidInput },
   },
   healthcheck: {
     group: "monitor",

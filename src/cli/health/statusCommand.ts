@@ -2,6 +2,7 @@ import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { parseConnectString } from "../../client/connectString.ts";
 import { createLinkFactory } from "../../client/node/linkFactory.ts";
+import type { TlsOptions } from "../../client/node/tls.ts";
 import { detectForeignProtocol } from "../../client/session/serverConnection.ts";
 import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 import type { ListenAddress, ServerConfig } from "../../server/config/serverConfig.ts";
@@ -11,7 +12,7 @@ import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage, isError } from "../../util/errorInspection.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
-import { parseSrvrResponse } from "../../util/srvrResponse.ts";
+import { parseSrvrResponse, type SrvrResponse } from "../../util/srvrResponse.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { explainLinkError, getRootCause } from "../connection/openConnection.ts";
@@ -29,7 +30,7 @@ const responseTimeoutMs = 5000;
 const timeoutMessage = `timed out after ${responseTimeoutMs / 1000} s; the server is hung or overloaded`;
 export const responseLimits = { timeoutMs: responseTimeoutMs, timeoutMessage, maxBytes: 64 * 1024 };
 
-type StatusCommand = Extract<Command, { kind: "status" }>;
+export type StatusCommand = Extract<Command, { kind: "status" }>;
 
 /** A server to query. */
 interface Target {
@@ -52,10 +53,7 @@ export async function runStatus(
   try {
     targets = command.positional.length > 0 ? [await loadTarget(command)] : await listTargets(command);
   } catch (error) {
-    const file = command.positional.at(0);
-    const hint = /:\d+$/.test(file ?? "") ? ". To query an address, put --server before it" : "";
-    stderr.write(`zabra: ${getErrorMessage(error)}${hint}\n`);
-    return file === undefined ? ExitCode.INVALID_INVOCATION : ExitCode.UNEXPECTED_ERROR;
+    return reportInvalidArguments(command, error, stderr);
   }
   const results = await Promise.all(targets.map(queryMode));
   for (const [index, result] of results.entries())
@@ -66,14 +64,28 @@ export async function runStatus(
     : ExitCode.UNEXPECTED_ERROR;
 }
 
-async function queryMode(target: Target): Promise<{ mode: string } | { failure: string }> {
+/** Prints an error in the options or the zoo.cfg, and returns the exit code. */
+export function reportInvalidArguments(
+  { positional }: StatusCommand,
+  error: unknown,
+  stderr: NodeJS.WritableStream,
+): ExitCode {
+  const file = positional.at(0);
+  const hint = /:\d+$/.test(file ?? "") ? ". To query an address, put --server before it" : "";
+  stderr.write(`zabra: ${getErrorMessage(error)}${hint}\n`);
+  return file === undefined ? ExitCode.INVALID_INVOCATION : ExitCode.UNEXPECTED_ERROR;
+}
+
+export async function queryMode(
+  target: Target,
+): Promise<{ mode: string; response: SrvrResponse } | { failure: string }> {
   const { hostPort, sendSrvr, formatFailure } = target;
   try {
     const { bytes, error } = await sendSrvr();
     if (error !== null) throw error;
     if (bytes.length === 0) return { failure: formatFailure(null) };
-    const { mode } = parseSrvrResponse(bytes.toString());
-    if (mode !== undefined) return { mode };
+    const response = parseSrvrResponse(bytes.toString());
+    if (response.mode !== undefined) return { mode: response.mode, response };
     // Installed systemd units (deploy/zookeeper.service) wait for the words "no leader", so keep them.
     return { failure: `the server at ${hostPort} is running but has no leader; see its log for details\n` };
   } catch (error) {
@@ -84,8 +96,11 @@ async function queryMode(target: Target): Promise<{ mode: string } | { failure: 
   }
 }
 
-/** Resolves with the server that a zoo.cfg describes. */
-async function loadTarget({ positional, defines }: StatusCommand): Promise<Target> {
+/** Resolves with the configuration in the zoo.cfg, and the server's client address. */
+export async function loadStatusConfig({
+  positional,
+  defines,
+}: StatusCommand): Promise<{ config: ServerConfig; address: ListenAddress; hostPort: string }> {
   const { config } = await loadCommandConfig({
     kind: "serve",
     positional,
@@ -95,7 +110,12 @@ async function loadTarget({ positional, defines }: StatusCommand): Promise<Targe
   });
   const address = getClientAddress(config);
   if (address === null) throw new ZabraError(`${positional[0]}: no client port is configured`);
-  const hostPort = formatListenAddress(address);
+  return { config, address, hostPort: formatListenAddress(address) };
+}
+
+/** Resolves with the server that a zoo.cfg describes. */
+async function loadTarget(command: StatusCommand): Promise<Target> {
+  const { config, address, hostPort } = await loadStatusConfig(command);
   const memberHint =
     config.ensemble === null
       ? ""
@@ -112,14 +132,25 @@ async function loadTarget({ positional, defines }: StatusCommand): Promise<Targe
 }
 
 /** Resolves with the servers that the znode commands would connect to. */
-async function listTargets({ tokens, defines }: StatusCommand): Promise<Target[]> {
+function listTargets(command: StatusCommand): Promise<Target[]> {
+  const { connectString, tls } = readStatusOptions(command);
+  return createTargets(connectString, tls);
+}
+
+export function readStatusOptions({ tokens, defines }: StatusCommand): {
+  connectString: string;
+  tls: TlsOptions | undefined;
+} {
   const defineTokens = defines.map((name) => ({ key: "define", name, text: name.slice(2), position: 0 }));
   const args = toConnectionArgs([...defineTokens, ...tokens]);
-  const connectString = args.server ?? defaultConnectString;
+  const tls = readClientTls(readClientProperties(args), args.pem);
+  return { connectString: args.server ?? defaultConnectString, tls };
+}
+
+export async function createTargets(connectString: string, tls: TlsOptions | undefined): Promise<Target[]> {
   const { servers } = parseConnectString(connectString);
   if (servers[0].url !== undefined)
     throw new ZabraError("a WebSocket URL does not report a role", "specify the client port in --server");
-  const tls = readClientTls(readClientProperties(args), args.pem);
   const openLink = await createLinkFactory(connectString, tls ?? false);
   return servers.map((server) => {
     const hostPort = formatHostPort(server.host, server.port);

@@ -40,7 +40,7 @@ const credentialsPattern = /(https?:\/\/)[^/]*@/gi;
 /** Matches a URL in which the credentials, if any, are delimited unambiguously. */
 const wellFormedUrlPattern = /^https?:\/\/([^/\\?#]+@)?[^/\\?#@]+(\/[^@]*)?$/i;
 
-const urlHint =
+export const urlHint =
   "use a URL such as http://127.0.0.1:8080, and percent-encode special characters in the password and any " +
   "@ in the path";
 
@@ -105,7 +105,7 @@ export function redactSource(source: string): string {
   return addresses.map((address) => address.replace(credentialsPattern, "$1")).join(",");
 }
 
-function isWellFormed(address: string): boolean {
+export function isWellFormed(address: string): boolean {
   return wellFormedUrlPattern.test(address) && canRequest(address);
 }
 
@@ -126,7 +126,7 @@ export function rejectMistypedUrl(source: string): void {
 }
 
 /** Splits a comma-separated list of URLs. A comma that follows an incomplete URL is part of its password. */
-function splitAddresses(list: string): string[] {
+export function splitAddresses(list: string): string[] {
   return list
     .replace(credentialsPattern, (text) =>
       URL.canParse(text.split(",")[0]) ? text : text.replaceAll(",", "%2C"),
@@ -180,7 +180,8 @@ function formatWarnings(failures: readonly string[], address: string, hasMalform
   return failures.map((failure) => `${failure}; downloaded from ${address} instead`);
 }
 
-function buildRequestOptions(connectionArgs: ConnectionArgs): RequestOptions {
+/** Returns the credentials and TLS options for requests to an AdminServer. */
+export function buildRequestOptions(connectionArgs: ConnectionArgs): RequestOptions {
   const { auth = [], tls } = buildConnectOptions(connectionArgs);
   const credential = auth.find(({ scheme }) => ["digest", "ip", "x509"].includes(scheme));
   const { ca, cert, key, anyName: shouldSkipHostnameCheck } = typeof tls === "object" ? tls : {};
@@ -268,11 +269,15 @@ async function loadResponse<T>(
 }
 
 async function requestSnapshot(address: string, options: RequestOptions): Promise<IncomingMessage> {
-  const baseUrl = new URL(address).pathname === "/" ? `${address}/commands` : address;
-  return httpGet(`${baseUrl}/snapshot?streaming=true`, options);
+  return httpGet(`${getCommandsUrl(address)}/snapshot?streaming=true`, options);
 }
 
-function httpGet(address: string, options: RequestOptions): Promise<IncomingMessage> {
+/** Appends the default `admin.commandURL` to an address without a path. */
+export function getCommandsUrl(address: string): string {
+  return new URL(address).pathname === "/" ? `${address}/commands` : address;
+}
+
+export function httpGet(address: string, options: RequestOptions): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const sendRequest = /^https:/i.test(address) ? requestHttps : requestHttp;
     let response: IncomingMessage | undefined;

@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { NoNodeError } from "../../client/errors.ts";
 import { walkDescendants } from "../../client/subtree/traversal.ts";
+import { getChildPath } from "../../util/znodePaths.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { treeCommand, tryGetChildren } from "../shell/additionalCommands.ts";
 import type { ParsedShellArgs } from "../shell/commandParser.ts";
@@ -8,6 +9,7 @@ import { duCommand } from "../shell/duCommand.ts";
 import type { RawClient } from "../shell/rawClient.ts";
 import { formatHexDump, formatStat, toJsonData } from "../shell/zkCliCommands.ts";
 import { formatCount, withProgress } from "../terminal/progress.ts";
+import { printLongListing, sortBySequence } from "./longListing.ts";
 import { checkReadPath, runZnodeCommand, toJsonStat } from "./runZnodeCommand.ts";
 
 export function runLs(args: ArgumentsOf<"ls">): Promise<number> {
@@ -15,14 +17,22 @@ export function runLs(args: ArgumentsOf<"ls">): Promise<number> {
   return runZnodeCommand("ls", args, async ({ session, output, signal }) => {
     const client = await session.getClient();
     const { names, stat } = await client.getChildren(path);
-    if (args.values.recursive) {
+    const { recursive, long } = args.values;
+    const sort = long ? sortBySequence : (children: string[]) => children;
+    if (recursive) {
       const getChildren = async (parent: string): Promise<{ names: string[] }> => ({
-        names: parent === path ? names : await tryGetChildren(client, output, parent),
+        names: sort(parent === path ? names : await tryGetChildren(client, output, parent)),
       });
       await withListingProgress(client, async () => {
+        const paths: string[] = [];
         for await (const descendant of walkDescendants({ getChildren }, path, signal))
-          output.printResult({ path: descendant }, () => descendant);
+          if (long) paths.push(descendant);
+          else output.printResult({ path: descendant }, () => descendant);
+        await printLongListing(client, output, paths, (descendant) => descendant);
       });
+    } else if (long) {
+      const paths = sort(names).map((name) => getChildPath(path, name));
+      await printLongListing(client, output, paths, (child) => child.slice(child.lastIndexOf("/") + 1));
     } else if (output.isJson || names.length > 0)
       output.printResult({ path, children: names, stat: toJsonStat(stat) }, () => names.join("\n"));
   });

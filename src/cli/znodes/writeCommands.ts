@@ -1,10 +1,11 @@
 import { ErrorCode } from "../../../protocol/errorCodes.ts";
 import { CreateMode, Perms } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
-import type { ACL, CreateRequest } from "../../../protocol/records/client.ts";
+import type { ACL, CreateRequest, Stat } from "../../../protocol/records/client.ts";
 import { toServerPath } from "../../client/chroot.ts";
-import { NodeExistsError, NoNodeError } from "../../client/errors.ts";
+import { ConnectionLossError, NodeExistsError, NoNodeError } from "../../client/errors.ts";
 import { ignoreError } from "../../client/ignoreError.ts";
+import { decodeAcl } from "../../client/operationCodec.ts";
 import { creatorAllEntry } from "../../client/subtree/batchOps.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
@@ -25,7 +26,10 @@ import { checkPath, runZnodeCommand, toJsonStat } from "./runZnodeCommand.ts";
 const emptyValue = new Uint8Array(0);
 
 /** Prints the path, or all fields as JSON. If that fails, says that the write must not be repeated. */
-function printWriteResult(output: ShellOutput, result: { path: string; [field: string]: unknown }): void {
+export function printWriteResult(
+  output: ShellOutput,
+  result: { path: string; [field: string]: unknown },
+): void {
   process.stdout.once("error", (error) => {
     if (getErrorCode(error) !== "EPIPE")
       printMessage(`zabra: the write to ${escapeInvisible(result.path)} has succeeded; do not repeat it`);
@@ -35,6 +39,12 @@ function printWriteResult(output: ShellOutput, result: { path: string; [field: s
 
 export async function runSet(args: ArgumentsOf<"set">): Promise<number> {
   const path = checkPath(args.positionals[0]);
+  const { create, ifVersion } = args.values;
+  if (create && ifVersion !== undefined)
+    throw new ZabraError("both --create and --if-version were specified", "specify only one of them");
+  if (!create && args.explicitValues.acl !== undefined)
+    throw new ZabraError("--acl applies only to a new znode", "add --create, or use zabra set-acl");
+  const acl = parseAclArgument(args.values.acl, "--acl");
   const data = await readValue(args);
   if (data === undefined)
     throw new ZabraError(
@@ -43,10 +53,22 @@ export async function runSet(args: ArgumentsOf<"set">): Promise<number> {
     );
   return runZnodeCommand("set", args, async ({ session, output }) => {
     const client = await session.getClient();
-    const record = { path: client.toServerPath(path), data, version: args.values.ifVersion ?? -1 };
-    const { stat } = await awaitWrite(client.request(OpCode.setData, path, record));
+    const record = { path: client.toServerPath(path), data, version: ifVersion ?? -1 };
+    const stat = create
+      ? await createOrSet(client, path, data, acl)
+      : (await awaitWrite(client.request(OpCode.setData, path, record))).stat;
     if (output.isJson) printWriteResult(output, { path, stat: toJsonStat(stat) });
   });
+}
+
+/** Creates missing parents as `create -p` does, because the library's parents could lock the creator out. */
+function createOrSet(client: RawClient, path: string, data: Uint8Array, acl: ACL[]): Promise<Stat> {
+  // The library would wait for a new connection without a limit.
+  const controller = new AbortController();
+  client.zk.on("connecting", () => controller.abort(new ConnectionLossError(path)));
+  const options = { acl: decodeAcl(acl), signal: controller.signal };
+  const write = () => awaitWrite(client.zk.createOrSet(path, data, options));
+  return createWithParents(client, client.toServerPath(path), write, acl);
 }
 
 export async function runCreate(args: ArgumentsOf<"create">): Promise<number> {
@@ -57,7 +79,7 @@ export async function runCreate(args: ArgumentsOf<"create">): Promise<number> {
       "start zabra shell, run create -e there, and leave the shell open",
     );
   const path = checkPath(args.positionals[0], sequential);
-  const acl = parseAclOption(args.values.acl);
+  const acl = parseAclArgument(args.values.acl, "--acl");
   const value = await readValue(args);
   // The input may belong to a loop such as `while read path`, or may be meant as the value.
   if (value === undefined && hasRedirectedInput())
@@ -85,13 +107,18 @@ export async function runCreate(args: ArgumentsOf<"create">): Promise<number> {
 }
 
 /** Parses an ACL as the shell does, but rejects the invalid entries that the shell skips. */
-function parseAclOption(text: string): ACL[] {
+export function parseAclArgument(text: string, name: string): ACL[] {
   const warn = (problem: string): never => {
-    throw new ZabraError(`invalid --acl: ${problem}`, "use entries such as world:anyone:r");
+    throw new ZabraError(`invalid ${name}: ${problem}`, "use entries such as world:anyone:r");
   };
-  const acl = parseAcl(text, { warn });
+  // The commas in a distinguished name do not separate entries. No argument contains a null character.
+  const maskedText = text.replace(/(?<=^|,)x509:[^:]*/g, (id) => id.replaceAll(",", "\0"));
+  const acl = parseAcl(maskedText, { warn }).map(({ id, perms }) => ({
+    id: { ...id, id: id.id?.replaceAll("\0", ",") ?? null },
+    perms,
+  }));
   const problem = findDigestProblem(acl);
-  if (problem !== null) throw new ZabraError(`invalid --acl: ${problem.reason}`, problem.hint);
+  if (problem !== null) throw new ZabraError(`invalid ${name}: ${problem.reason}`, problem.hint);
   return acl.length > 0 ? acl : warn("no entries");
 }
 
@@ -169,12 +196,13 @@ async function tryCreateWithChild(client: RawClient, path: string, acl: ACL[]): 
 
 export function runDelete(args: ArgumentsOf<"delete">): Promise<number> {
   const path = checkPath(args.positionals[0]);
-  const { recursive, ifVersion = -1 } = args.values;
+  const { recursive, force, ifVersion = -1 } = args.values;
   return runZnodeCommand("delete", args, async ({ session, output, signal }) => {
     const client = await session.getClient();
-    let deletedCount = 1;
-    if (recursive) deletedCount = await deleteSubtree(client, path, ifVersion, signal);
-    else await deleteZnode(client, path, ifVersion);
+    const deletion = recursive
+      ? deleteSubtree(client, path, ifVersion, signal)
+      : deleteZnode(client, path, ifVersion).then(() => 1);
+    const deletedCount = await (force ? deletion.catch(ignoreError(NoNodeError, 0)) : deletion);
     if (output.isJson) printWriteResult(output, { path, deleted: deletedCount });
   });
 }

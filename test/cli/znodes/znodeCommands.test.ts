@@ -21,7 +21,8 @@ describe("the znode commands", function () {
   let zk: ZooKeeper;
 
   beforeEach(async () => {
-    server = await startTestServer();
+    const config = { "authProvider.x509": "org.apache.zookeeper.server.auth.X509AuthenticationProvider" };
+    server = await startTestServer({ config });
     zk = await connect(server.connectString);
   });
   afterEach(async () => {
@@ -146,7 +147,7 @@ describe("the znode commands", function () {
     expect((await run("get", "/a", "--auth", "digest:bob:y")).stderr).to.include("wrong");
     expect((await run("set", "/a", "\ufffd")).stderr).to.include("contains U+FFFD");
     expect((await run("create", "/a//b")).stderr).to.include("must not be empty");
-    expect((await runCli("getAcl", "/a")).stderr).to.include("zabra shell getAcl");
+    expect((await runCli("setquota", "/a")).stderr).to.include("zabra shell setquota");
   });
 
   it("shows the progress of a redirected listing on a terminal", async () => {
@@ -323,6 +324,85 @@ describe("the znode commands", function () {
     // Windows terminates a process instead of delivering the signal.
     if (process.platform !== "win32")
       expect([child.exitCode, await listOtherSessions()]).to.deep.equal([0, []]);
+  });
+
+  it("stops watching after --count events", async () => {
+    const child = spawnCli(...withServer(["watch", "/a", "--count", "2"]));
+    const [output, exit] = [text(child.stdout), once(child, "exit")];
+    await once(child.stderr, "data");
+    await zk.multi([{ create: "/a" }, { create: "/a/b" }, { create: "/a/c" }]);
+    expect([await output, (await exit)[0]]).to.deep.equal(["created /a\ncreated /a/b\n", 0]);
+  });
+
+  it("stops watching when the reader of a pipeline exits, without another event", async function () {
+    skipUnless(this, "posix");
+    const args = [process.execPath, ...zabraArgs, ...withServer(["watch", "/a"])];
+    const child = spawn("sh", ["-c", '"$@" | head -n 1', "sh", ...args]);
+    const [output, exit] = [text(child.stdout), once(child, "exit")];
+    await once(child.stderr, "data");
+    await zk.create("/a");
+    await exit;
+    expect([await output, await listOtherSessions()]).to.deep.equal(["created /a\n", []]);
+  });
+
+  it("creates or sets a znode, and applies --acl only to a new one", async () => {
+    const asBob = ["--auth", "digest:bob:secret"];
+    expect(
+      await run("set", "--create", "/a/b", "1", "--acl", "world:anyone:rw,auth::a", ...asBob),
+    ).to.deep.equal({
+      code: 0,
+      stdout: "",
+      stderr: "",
+    });
+    const { stat } = JSON.parse((await run("set", "--create", "/a/b", "2", "--json")).stdout);
+    expect([stat.version, await readText("/a/b")]).to.deep.equal([1, "2"]);
+    expect((await run("get-acl", "/a/b")).stdout).to.equal("world:anyone:rw,digest:bob:x:a\n");
+    expect((await run("set", "--create", "-v0", "/a/b", "3")).code).to.equal(2);
+    expect((await run("set", "--acl", "world:anyone:r", "/a/b", "3")).code).to.equal(2);
+    await server.fault({ do: "lose-reply", on: { op: "create" } });
+    expect((await run("set", "--create", "/c", "1")).code).to.equal(36);
+  });
+
+  it("tolerates only a missing znode with delete -f", async () => {
+    await zk.create("/a/b", "", { parents: true });
+    expect((await run("delete", "-f", "/a")).code).to.equal(32);
+    for (const deleted of [2, 0])
+      expect(await run("delete", "-rf", "/a", "--json")).to.include({
+        code: 0,
+        stdout: `{"path":"/a","deleted":${deleted}}\n`,
+      });
+    expect(await run("delete", "-f", "/a/b")).to.deep.equal({ code: 0, stdout: "", stderr: "" });
+  });
+
+  it("prints an ACL as set-acl takes it", async () => {
+    await zk.create("/a");
+    const acl = "x509:CN=app,O=Example:cdrwa,world:anyone:ra,ip:10.0.0.0/8:w";
+    expect(await run("set-acl", "/a", acl, "-v0")).to.deep.equal({ code: 0, stdout: "", stderr: "" });
+    expect((await zk.getAcl("/a")).acl[0].id).to.equal("CN=app,O=Example");
+    expect((await run("set-acl", "/a", "world:anyone:r", "-v0")).code).to.equal(33);
+    for (const invalidAcl of ["", "digest:bob:secret:cdrwa"])
+      expect((await run("set-acl", "/a", invalidAcl)).code).to.equal(2);
+    expect((await run("get-acl", "/a")).stdout).to.equal(`${acl}\n`);
+  });
+
+  it("lists owners in sequence order, including a znode that it may not read", async () => {
+    await zk.create("/a");
+    const mode = "ephemeral-sequential";
+    await zk.create("/a/z-", "", { mode, acl: [{ scheme: "digest", id: "bob:x", perms: "cdrwa" }] });
+    await zk.create("/a/y-", "abc", { mode });
+    await zk.create("/a/zz");
+    const owner = `0x${BigInt.asUintN(64, zk.session.id).toString(16)}`;
+    const { code, stdout } = await run("ls", "-l", "/a");
+    const rows = stdout
+      .trim()
+      .split("\n")
+      .map((line) => line.split(/ +/).toSpliced(3, 1).join(" "));
+    expect([code, rows]).to.deep.equal([
+      34,
+      ["OWNER BYTES CHILDREN NAME", "- 0 0 zz", "? ? ? z-0000000000", `${owner} 3 0 y-0000000001`],
+    ]);
+    const last = JSON.parse((await run("ls", "-lR", "/a", "--json")).stdout.split("\n")[2]);
+    expect([last.path, last.stat.ephemeralOwner]).to.deep.equal(["/a/y-0000000001", owner]);
   });
 
   it("stops watching when the consumer closes the pipe", async () => {

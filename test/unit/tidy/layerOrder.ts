@@ -82,6 +82,8 @@ export const layerOrder: readonly string[] = [
   "src/cli/doctor",
   "src/cli/shell",
   "src/cli/znodes",
+  "src/cli/lock",
+  "src/cli/members",
   "src/cli/completion",
   "src/cli/observe",
   "src/cli/console",

@@ -1,0 +1,180 @@
+import type { ChildProcessWithoutNullStreams } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { text } from "node:stream/consumers";
+import { expect } from "chai";
+import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
+import { lock } from "../../../src/client/recipes/locks.ts";
+import { startTestServer } from "../../../src/testing/startTestServer.ts";
+import { skipUnless } from "../../harness/platform.ts";
+import { createWaiter } from "../../harness/poll.ts";
+import { TcpProxy } from "../../harness/tcpProxy.ts";
+import { runCli, spawnCli } from "../cliProcess.ts";
+
+const waitFor = createWaiter({ timeoutMs: 30_000, intervalMs: 20 });
+/** Prints the ID of a descendant that ignores SIGTERM, and reports SIGTERM itself. */
+const stubbornJob = `trap 'echo terminated >&2; exit 0' TERM
+  sh -c 'trap "" TERM; echo $$; exec sleep 100' & wait`;
+
+function isRunning(pid: number): boolean {
+  try {
+    return !readFileSync(`/proc/${pid}/stat`, "latin1").includes(") Z ");
+  } catch {
+    return false;
+  }
+}
+
+describe("zabra lock", function () {
+  this.timeout(60_000);
+  let server: Awaited<ReturnType<typeof startTestServer>>;
+  let zk: ZooKeeper;
+  const children: ChildProcessWithoutNullStreams[] = [];
+
+  before(function () {
+    skipUnless(this, "linux");
+  });
+  beforeEach(async () => {
+    server = await startTestServer();
+    zk = await connect(server.connectString);
+  });
+  afterEach(async () => {
+    for (const child of children.splice(0)) child.kill("SIGKILL");
+    await zk.close();
+    await server.stop();
+  });
+
+  const run = (...args: string[]) => runCli("lock", "--server", server.connectString, "/l", ...args);
+  const start = (script: string, connectString = server.connectString, timeoutMs = 30_000) => {
+    const options = ["--server", connectString, "--timeout", String(timeoutMs)];
+    const child = spawnCli("lock", ...options, "/l", "--", "sh", "-c", script);
+    children.push(child);
+    let stderr = "";
+    child.stderr.on("data", (chunk) => (stderr += chunk));
+    const exit = once(child, "close").then(([code]) => ({ code, stderr }));
+    const readPid = async (): Promise<number> => Number((await once(child.stdout, "data"))[0]);
+    return { child, exit, readPid, getStderr: () => stderr };
+  };
+  const countNodes = async (): Promise<number> => (await zk.exists("/l"))?.numChildren ?? 0;
+  const findOtherSession = async () =>
+    (await server.sessions()).filter(({ id }) => BigInt(id) !== BigInt.asUintN(64, zk.session.id))[0].id;
+
+  it("waits for the holder, and passes on the input, the token and the exit code", async () => {
+    const held = await lock(zk, "/l");
+    const { child, exit } = start('cat; echo "$ZABRA_LOCK_TOKEN"; exit 7');
+    const output = text(child.stdout);
+    child.stdin.end("token ");
+    await waitFor("the waiter", async () => (await countNodes()) === 2);
+    const waiter = (await zk.children("/l")).find((name) => !held.path.endsWith(name));
+    const { stat } = await zk.get(`/l/${waiter}`);
+    await held.release();
+    expect([await output, await exit]).to.deep.equal([`token ${stat.czxid}\n`, { code: 7, stderr: "" }]);
+    expect(await countNodes()).to.equal(0);
+  });
+
+  it("has its own exit codes for a command that does not run, and frees the lock", async () => {
+    expect((await run("--", "no-such-program")).code).to.equal(127);
+    expect((await run("--", "/etc/passwd")).code).to.equal(126);
+    expect((await run("--", "sh", "-c", "kill -KILL $$")).code).to.equal(137);
+    for (const args of [["df", "-h"], ["--"]]) expect((await run(...args)).code).to.equal(2);
+    expect(await countNodes()).to.equal(0);
+    await zk.setAcl("/", "read");
+    const denied = await runCli("lock", "--server", server.connectString, "/other", "--", "echo", "ran");
+    expect(denied).to.include({ code: 125, stdout: "" });
+  });
+
+  it("leaves the queue without running the command after a signal", async () => {
+    await lock(zk, "/l");
+    const { child, exit } = start("echo ran");
+    const output = text(child.stdout);
+    await waitFor("the waiter", async () => (await countNodes()) === 2);
+    child.kill("SIGTERM");
+    expect([(await exit).code, await output, await countNodes()]).to.deep.equal([143, "", 1]);
+  });
+
+  it("forwards a signal, and holds the lock until the whole group has exited", async () => {
+    const { child, exit, readPid, getStderr } = start(stubbornJob);
+    const pid = await readPid();
+    child.kill("SIGTERM");
+    await waitFor("the signal", () => getStderr() === "terminated\n");
+    // Starting another command gives a premature release time to happen.
+    expect((await runCli("ls", "--server", server.connectString, "/l")).stdout).to.include("lock-");
+    expect(isRunning(pid)).to.equal(true);
+    process.kill(pid, "SIGKILL");
+    expect([(await exit).code, await countNodes()]).to.deep.equal([0, 0]);
+  });
+
+  for (const outage of ["silent", "closed"])
+    it(`kills a process that ignores SIGTERM before the next holder, if the connection is ${outage}`, async () => {
+      const proxy = await TcpProxy.start(Number(server.connectString.split(":")[1]));
+      try {
+        const { exit, readPid } = start(stubbornJob, proxy.connectString, 6000);
+        const pid = await readPid();
+        if (outage === "closed") proxy.partition();
+        else await server.fault({ do: "silence", on: { session: await findOtherSession() }, times: 0 });
+        await lock(zk, "/l");
+        expect(isRunning(pid)).to.equal(false);
+        const { code, stderr } = await exit;
+        expect(code).to.equal(37);
+        expect(stderr).to.match(/^terminated\nzabra lock: the lock is in doubt/);
+      } finally {
+        await proxy.close();
+      }
+    });
+
+  it("keeps the command running through a short outage", async () => {
+    const { child, exit, readPid } = start("echo $$; read line");
+    await readPid();
+    await server.server(1).stop();
+    await server.server(1).start();
+    await waitFor("the reconnect", async () =>
+      (await runCli("status", "--json", "--server", server.connectString)).stdout.includes('"connections":3'),
+    );
+    child.stdin.end("done\n");
+    expect(await exit).to.deep.equal({ code: 0, stderr: "" });
+  });
+
+  it("moves to another server in time if its connection is silent", async () => {
+    const { connectString } = server;
+    const { child, exit, readPid } = start("echo $$; read line", `${connectString},${connectString}`, 18_000);
+    await readPid();
+    const session = await findOtherSession();
+    const [{ address }] = await server.sessions(session);
+    await server.fault({ do: "silence", on: { session, op: "sync" } });
+    // The client's own read timeout would reconnect too, but only after the command has been stopped.
+    await waitFor("the new connection", async () => (await server.sessions(session))[0].address !== address);
+    child.stdin.end("done\n");
+    expect(await exit).to.deep.equal({ code: 0, stderr: "" });
+  });
+
+  it("kills the command at once if the lock node is deleted", async () => {
+    const { exit, readPid } = start(stubbornJob);
+    const pid = await readPid();
+    await zk.delete(`/l/${(await zk.children("/l"))[0]}`);
+    const { code, stderr } = await exit;
+    expect([code, isRunning(pid)]).to.deep.equal([37, false]);
+    expect(stderr).to.include("its znode was deleted").and.not.include("terminated");
+  });
+
+  it("has the command killed if it is killed itself", async () => {
+    const { child, readPid, getStderr } = start(stubbornJob);
+    const pid = await readPid();
+    // As a service manager does. The forwarded signal also shows that the startup has completed.
+    child.kill("SIGTERM");
+    await waitFor("the signal", () => getStderr() === "terminated\n");
+    child.kill("SIGKILL");
+    await waitFor("the watchdog", () => !isRunning(pid));
+    expect(await countNodes()).to.equal(1);
+  });
+
+  it("does not wait for a zombie that nobody reaps", async () => {
+    // The parent of the zombie leaves the group, and never waits for its child.
+    const script = `sh -c 'true & echo $$; exec setsid sleep 100 >/dev/null 2>&1' &`;
+    const { exit, readPid } = start(script);
+    const pid = await readPid();
+    try {
+      expect((await exit).code).to.equal(0);
+    } finally {
+      process.kill(pid, "SIGKILL");
+    }
+  });
+});
