@@ -99,7 +99,6 @@ export const variableGroups: readonly VariableGroup[] = [
         "Client properties as `-D` options. `JVMFLAGS`, `-D` arguments and `--client-configuration` " +
           "override them, in that order.",
       ],
-      ["ZABRA_LOCK_TOKEN", "none", "The fencing token, which `zabra lock` sets for its command."],
       ["ZABRA_HISTORY", "`~/.zabra_history`", "History file of the shell."],
       [
         "VISUAL EDITOR",

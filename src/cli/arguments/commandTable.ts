@@ -146,7 +146,7 @@ const znodeOptions = {
   help: helpOption,
 };
 
-/** The connection options that apply to an AdminServer. They are copies, so that the help lists only these. */
+/** The connection options that apply to an AdminServer. They are copies, so the help lists only these. */
 const adminClientOptions = {
   tls: { ...connectionOptions.tls },
   ca: { ...connectionOptions.ca },

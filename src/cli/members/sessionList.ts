@@ -30,7 +30,7 @@ interface MemberReport {
   readonly dump?: AdminObject;
 }
 
-/** The AdminServers of other members are often behind a firewall, which must not delay the result for long. */
+/** Other members' AdminServers are often behind a firewall, which must not delay the result for long. */
 const discoveryTimeoutMs = 5000;
 
 /** Merges what the AdminServers report. Each member knows all ephemerals, but only its own connections. */
