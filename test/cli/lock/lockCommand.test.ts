@@ -107,12 +107,15 @@ describe("zabra lock", function () {
     it(`kills a process that ignores SIGTERM before the next holder, if the connection is ${outage}`, async () => {
       const proxy = await TcpProxy.start(Number(server.connectString.split(":")[1]));
       try {
-        const { exit, readPid } = start(stubbornJob, proxy.connectString, 6000);
+        const { exit, readPid } = start(stubbornJob, proxy.connectString, 12_000);
         const pid = await readPid();
+        const session = await findOtherSession();
         if (outage === "closed") proxy.partition();
-        else await server.fault({ do: "silence", on: { session: await findOtherSession() }, times: 0 });
+        else await server.fault({ do: "silence", on: { session }, times: 0 });
+        await waitFor("the end of the process", () => !isRunning(pid));
+        // The recipe's own deadline is the whole timeout, which leaves no margin.
+        expect((await server.sessions(session))[0].silentMs).to.be.below(11_000);
         await lock(zk, "/l");
-        expect(isRunning(pid)).to.equal(false);
         const { code, stderr } = await exit;
         expect(code).to.equal(37);
         expect(stderr).to.match(/^terminated\nzabra lock: the lock is in doubt/);
