@@ -5,18 +5,20 @@ const equivalents: ReadonlyMap<string, string> = new Map([
   ["cat", "get"],
   ["del", "delete"],
   ["deleteall", "delete -r"],
+  ["getacl", "get-acl"],
   ["list", "ls"],
   ["mkdir", "create"],
-  ["put", "set"],
+  ["put", "set --create"],
   ["rm", "delete"],
   ["rmr", "delete -r"],
+  ["setacl", "set-acl"],
   ["stats", "stat"],
 ]);
 
 /** The commands that only the shell has. This list lets a suggestion avoid loading the shell. */
 const shellCommandNames = (
-  "addWatch addauth close config connect cp delquota diff edit exit find getAcl getAllChildrenNumber " +
-  "getEphemerals grep history listquota mv printwatches quit reconfig redo removewatches setAcl setquota " +
+  "addWatch addauth close config connect cp delquota diff edit exit find getAllChildrenNumber " +
+  "getEphemerals grep history listquota mv printwatches quit reconfig redo removewatches setquota " +
   "sync whoami"
 ).split(" ");
 

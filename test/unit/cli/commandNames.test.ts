@@ -48,8 +48,10 @@ describe("finding a command", () => {
 
   it("suggests stat for stats, and the shell for its own commands", () => {
     expect(suggestCommand("stats")).to.equal("stat");
+    expect(["getAcl", "setAcl"].map(suggestCommand)).to.deep.equal(["get-acl", "set-acl"]);
     for (const name of getCommandNames())
-      if (!(name in commands) && name !== "deleteall") expect(suggestCommand(name)).to.equal(`shell ${name}`);
+      if (!(name in commands) && !["deleteall", "getAcl", "setAcl"].includes(name))
+        expect(suggestCommand(name)).to.equal(`shell ${name}`);
   });
 
   it("prints a command's help for zabra help", () => {
