@@ -8,11 +8,12 @@ import {
   InvalidLineError,
   type ZnodeStore,
 } from "../../client/subtree/jsonLinesFormat.ts";
+import { JsonValueSplitter } from "../../client/subtree/jsonValues.ts";
 import { readChildNames, type Znode } from "../../client/subtree/znodeSource.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { containerOwner, encodeTtlOwner } from "../../core/tree/znode/ephemeralOwner.ts";
-import { createFileError } from "../../node/textFile.ts";
+import { createFileError, createTextDecoder } from "../../node/textFile.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
@@ -32,8 +33,6 @@ import {
 import { parseMaxSequenceSkips, rejectChroot } from "./options.ts";
 import { readServerTree } from "./readServerTree.ts";
 
-/** Maximum line length. A znode can hold 1 MB of data, and JSON escaping can make it six times as large. */
-const maxLineBytes = 64 * 1024 * 1024;
 /** Maximum number of invalid lines to report. */
 const maxReportedErrors = 10;
 
@@ -48,29 +47,36 @@ export async function parseImportFile(file: string): Promise<DesiredState<Tree>>
   const builder = new ImportTreeBuilder(createZnodeSink(tree), nodeCodec);
   const lineErrors: string[] = [];
   const displayName = file === "-" ? "standard input" : file;
-  let lineNumber = 0;
-  let isBlank = true;
-  try {
-    const source: AsyncIterable<Buffer> = file === "-" ? process.stdin : createReadStream(file);
-    for await (const line of splitLines(decompressIfGzipped(displayName, source))) {
-      lineNumber++;
-      isBlank &&= line.every((byte) => byte <= 0x20);
-      if (lineNumber % 1000 === 0) setProgress(`${displayName}: read ${formatCount(lineNumber)} lines`);
+  let splitter: JsonValueSplitter | undefined;
+  let valueCount = 0;
+  const recordError = (error: unknown): void => {
+    if (!(error instanceof InvalidLineError)) throw error;
+    lineErrors.push(`${displayName}, line ${splitter?.lineNumber}: ${error.message}`);
+  };
+  const addValues = (values: Iterable<string>): void => {
+    for (const value of values) {
+      if (++valueCount % 1000 === 0) setProgress(`${displayName}: read ${formatCount(valueCount)} znodes`);
       try {
-        builder.add(decodeLine(line, lineNumber));
+        builder.add(value);
       } catch (error) {
-        if (!(error instanceof InvalidLineError)) throw error;
-        lineErrors.push(`${displayName}, line ${lineNumber}: ${error.message}`);
-        if (lineErrors.length === maxReportedErrors) break;
+        if (lineErrors.length === maxReportedErrors - 1) throw error;
+        recordError(error);
       }
     }
+  };
+  try {
+    const source: AsyncIterable<Buffer> = file === "-" ? process.stdin : createReadStream(file);
+    for await (const chunk of decompressIfGzipped(displayName, source))
+      addValues((splitter ??= new JsonValueSplitter(createTextDecoder(chunk, { fatal: true }))).push(chunk));
+    addValues(splitter?.end() ?? []);
   } catch (error) {
     if (error instanceof ZabraError) throw error;
-    throw createFileError(`cannot read ${displayName}`, error);
+    if (!(error instanceof InvalidLineError)) throw createFileError(`cannot read ${displayName}`, error);
+    recordError(error);
   }
   // An export always has at least one line, so empty input usually means that the command that produced it
   // failed.
-  if (isBlank)
+  if (valueCount === 0 && lineErrors.length === 0)
     throw new ZabraError(
       `${displayName} is empty, so nothing was imported`,
       "check the command that produced the input",
@@ -86,40 +92,6 @@ export async function parseImportFile(file: string): Promise<DesiredState<Tree>>
       ? new ZabraError("no changes were made", "fix the lines above and try again")
       : new ZabraError(firstError, "No changes were made");
   return builder.toDesiredState(tree);
-}
-
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
-function decodeLine(line: Uint8Array, lineNumber: number): string {
-  try {
-    const text = decoder.decode(line);
-    return lineNumber === 1 ? text.replace(/^\ufeff/, "") : text;
-  } catch {
-    throw new InvalidLineError("invalid UTF-8; save the file as UTF-8");
-  }
-}
-
-async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array, undefined> {
-  let pendingChunks: Uint8Array[] = [];
-  let pendingBytes = 0;
-  for await (const chunk of chunks) {
-    let lineStart = 0;
-    for (let lineEnd = chunk.indexOf(10); lineEnd !== -1; lineEnd = chunk.indexOf(10, lineStart)) {
-      const lineTail = chunk.subarray(lineStart, lineEnd);
-      yield pendingChunks.length === 0 ? lineTail : Buffer.concat([...pendingChunks, lineTail]);
-      pendingChunks = [];
-      pendingBytes = 0;
-      lineStart = lineEnd + 1;
-    }
-    if (lineStart === chunk.length) continue;
-    pendingChunks.push(chunk.subarray(lineStart));
-    pendingBytes += chunk.length - lineStart;
-    if (pendingBytes > maxLineBytes)
-      throw new ZabraError(
-        `a line exceeds ${maxLineBytes} bytes; the input does not appear to be a znode export`,
-      );
-  }
-  if (pendingChunks.length > 0) yield Buffer.concat(pendingChunks);
 }
 
 function createZnodeSink(tree: Tree): ZnodeStore {

@@ -16,6 +16,7 @@ import {
   computeSequenceAfterChild,
   createZnodeSource,
   isRedactedAcl,
+  listMissingPaths,
 } from "../../client/subtree/znodeSource.ts";
 import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
@@ -154,19 +155,13 @@ function addZnode(tree: Tree, path: string, { stat, data, acl, aversion, nextSeq
   const { version, ephemeralOwner, mzxid, mtime } = stat;
   const treePath = path === "/" ? "" : path;
   if (tree.find(treePath) === noNode) {
-    ensurePath(tree, getParentPath(path));
+    for (const ancestor of listMissingPaths(createZnodeSource(tree), getParentPath(path)))
+      tree.create(ancestor, null, null, 0n, 0, 0n, 0n);
     tree.create(treePath, data, acl, ephemeralOwner, 0, mzxid, mtime);
   }
   tree.setData(treePath, data, version, mzxid, mtime);
   tree.setAcl(treePath, acl, aversion);
   tree.advanceCVersion(treePath, nextSequence, mzxid);
-}
-
-/** Creates a znode and its ancestors if they do not exist. */
-function ensurePath(tree: Tree, path: string): void {
-  if (path === "/" || tree.find(path) !== noNode) return;
-  ensurePath(tree, getParentPath(path));
-  tree.create(path, null, null, 0n, 0, 0n, 0n);
 }
 
 /**

@@ -7,7 +7,14 @@ import { getChildPath, getParentPath, isValidPath } from "../../util/znodePaths.
 import { openAcl } from "./batchOps.ts";
 import type { DesiredState, PreservedField } from "./diff.ts";
 import { builtinPaths, isQuotaStatsPath, isServerManaged, quotaRoot, withQuotaRoot } from "./systemPaths.ts";
-import { decodeText, emptyZnode, walkZnodes, type Znode, type ZnodeSource } from "./znodeSource.ts";
+import {
+  decodeText,
+  emptyZnode,
+  listMissingPaths,
+  walkZnodes,
+  type Znode,
+  type ZnodeSource,
+} from "./znodeSource.ts";
 
 /**
  * Stores the znodes parsed from an import file, parents first. Must initially contain `/`, `/zookeeper` and
@@ -33,11 +40,9 @@ export class ImportTreeBuilder {
   }
 
   /**
-   * Parses a line and adds its znode to the store. Ignores blank lines. Throws an `InvalidLineError` if the
-   * line is invalid.
+   * Parses a JSON value and adds its znode to the store. Throws an `InvalidLineError` if it is invalid.
    */
   add(line: string): void {
-    if (line.trim() === "") return;
     const { path, data, acl, isContainer, ttlMs, nextSequence, preservedFields } = parseLine(
       line,
       this.#codec,
@@ -62,10 +67,10 @@ export class ImportTreeBuilder {
   }
 
   #ensureAncestors(path: string): void {
-    if (this.#store.has(path)) return;
-    this.#ensureAncestors(getParentPath(path));
-    this.#store.put(path, emptyZnode);
-    this.#implicitPaths.add(path);
+    for (const ancestor of listMissingPaths(this.#store, path)) {
+      this.#store.put(ancestor, emptyZnode);
+      this.#implicitPaths.add(ancestor);
+    }
   }
 
   /** Returns the desired state described by the imported lines. `tree` must be a view of the store. */
@@ -182,6 +187,9 @@ const fieldNames: ReadonlySet<string> = new Set([
   "next",
 ]);
 
+/** Maximum depth of a path. Creating its ancestors takes time and memory that grow with the square of this. */
+const maxDepth = 32_768;
+
 /** Thrown for an invalid line in an import file. The message describes the problem and how to fix it. */
 export class InvalidLineError extends Error {}
 
@@ -208,6 +216,8 @@ export function parseLine(line: string, codec: ByteCodec): ZnodeLine {
   const { path, container = false, ttlMs = 0, next = 0 } = fields;
   if (typeof path !== "string" || !isValidPath(path))
     throw new InvalidLineError(`invalid path ${quoteValue(path)}; expected a znode path such as "/a/b"`);
+  if (path.length > maxDepth && path.split("/", maxDepth + 2).length > maxDepth + 1)
+    throw new InvalidLineError(`the path exceeds the limit of ${maxDepth} levels; shorten it`);
   if (typeof container !== "boolean")
     throw new InvalidLineError(`invalid container value ${quoteValue(container)}; set it to true or omit it`);
   if (!isIntegerUpTo(ttlMs, Number(maxTtlMs)) || (container && ttlMs !== 0))
@@ -220,6 +230,8 @@ export function parseLine(line: string, codec: ByteCodec): ZnodeLine {
       `invalid next value ${quoteValue(next)}; expected the next sequence number, such as 42`,
     );
   const { data, base64, acl } = fields;
+  if ([data, acl].flat().some((text) => typeof text === "string" && /\p{Cs}/u.test(text)))
+    throw new InvalidLineError("a lone surrogate is not valid text; complete the \\u pair, or use base64");
   const isPartial = data === undefined && base64 === undefined;
   return {
     path,

@@ -108,12 +108,14 @@ export async function* walkDescendants(
     const { names } = await client.getChildren(path).catch(ignoreError(NoNodeError, { names: [] }));
     return names.map((name) => getChildPath(path, name));
   };
-  async function* descend(paths: readonly string[]): AsyncGenerator<string> {
-    yield* paths;
-    for await (const [, children] of loadInOrder(paths, listChildren)) {
-      signal.throwIfAborted();
-      if (children.length > 0) yield* descend(children);
+  const stack = [loadInOrder([root], listChildren)];
+  for (let level = stack.at(-1); level !== undefined; level = stack.at(-1)) {
+    const next = await level.next();
+    signal.throwIfAborted();
+    if (next.done === true) stack.pop();
+    else if (next.value[1].length > 0) {
+      yield* next.value[1];
+      stack.push(loadInOrder(next.value[1], listChildren));
     }
   }
-  yield* descend(await listChildren(root));
 }

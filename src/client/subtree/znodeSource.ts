@@ -6,7 +6,7 @@ import { noNode, type NodeRef } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { readTtlMs, type OwnerKind } from "../../core/tree/znode/ephemeralOwner.ts";
 import { StatOffset } from "../../core/tree/znode/statLayout.ts";
-import { getChildPath } from "../../util/znodePaths.ts";
+import { getChildPath, getParentPath } from "../../util/znodePaths.ts";
 
 /**
  * Control characters that indicate binary data. Checking for valid UTF-8 is not enough, because
@@ -152,6 +152,13 @@ export function* walkZnodes(
     yield [path, znode];
     for (const name of znodes.listChildren(path).sort().reverse()) stack.push(getChildPath(path, name));
   }
+}
+
+/** Returns those of a path and its ancestors that do not exist, parents first. */
+export function listMissingPaths(znodes: Pick<ZnodeSource, "has">, path: string): string[] {
+  const paths: string[] = [];
+  for (let next = path; !znodes.has(next); next = getParentPath(next)) paths.push(next);
+  return paths.reverse();
 }
 
 /** Like `walkZnodes`, but over a server's tree. */

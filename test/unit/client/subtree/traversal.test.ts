@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { NoNodeError } from "../../../../src/client/errors.ts";
 import { isServerManaged } from "../../../../src/client/subtree/systemPaths.ts";
-import { visitSubtrees } from "../../../../src/client/subtree/traversal.ts";
+import { visitSubtrees, walkDescendants } from "../../../../src/client/subtree/traversal.ts";
 
 const childrenByPath = new Map([
   ["/", ["a", "deleted", "zookeeper"]],
@@ -38,5 +38,15 @@ describe("visitSubtrees", () => {
 
   it("stops as soon as isDone returns true", async () => {
     expect(await listVisits("breadth-first", 2)).to.equal("/ /a");
+  });
+});
+
+describe("walkDescendants", () => {
+  it("walks 20,000 levels", async () => {
+    const getChildren = async (path: string) => ({ names: path.length < 40_000 ? ["a"] : [] });
+    let count = 0;
+    for await (const path of walkDescendants({ getChildren }, "/", new AbortController().signal))
+      expect(path.length).to.equal(2 * ++count);
+    expect(count).to.equal(20_000);
   });
 });
