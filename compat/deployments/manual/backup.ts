@@ -133,6 +133,26 @@ const backupSteps: readonly Step[] = [
     },
   },
   { marker: "zabra import", verify: () => assertZnodes({ "/demo/config": "better", "/saved": "one" }) },
+  {
+    marker: "--stable",
+    prepare: () =>
+      runScript(
+        "zabra create -p /staging/url new; zabra create -p /prod/url old; zabra create /prod/obsolete x",
+        context,
+      ),
+    verify: () => assert.match(readFileSync(join(dir, "config.json"), "utf8"), /"path":"\/url","data":"new"/),
+  },
+  {
+    marker: "--dry-run",
+    verify: async (output) => {
+      assert.match(output, /^--- \/prod\/obsolete\n[^]*\n-old\n\+new\nexit code 22\n$/);
+      await assertZnodes({ "/prod/url": "old", "/prod/obsolete": "x" });
+    },
+  },
+  {
+    marker: "--prune --yes",
+    verify: () => assertZnodes({ "/prod/url": "new", "/prod/obsolete": null, "/staging/url": "new" }),
+  },
 ];
 
 const recoverySteps: readonly Step[] = [

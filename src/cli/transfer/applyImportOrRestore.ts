@@ -30,6 +30,7 @@ import {
 } from "./interimAcls.ts";
 import { correctQuotaData, formatQuotaWarning, isQuotaDataRejected } from "./malformedQuotas.ts";
 import { NewParentAcls } from "./newParentAcls.ts";
+import { PreviewGuard } from "./previewGuard.ts";
 import { createRequestSender, explainServerError, isSuperUser, readIdentities } from "./readServerTree.ts";
 import { findRequestLimit, RequestSizes } from "./requestLimit.ts";
 
@@ -45,6 +46,7 @@ const maxConcurrentAclWrites = 256;
  * @param maxRequestBytes The result of `findRequestLimit`.
  * @param interimAcls ACLs to set before anything else is written.
  * @param onAclRestricted Called with the final ACL of each znode that is created with a read-only ACL.
+ * @param ownAclVersions Receives the new `aversion` of each znode whose ACL was set.
  */
 export async function writeChanges(
   zk: ZooKeeper,
@@ -53,11 +55,14 @@ export async function writeChanges(
   signal?: AbortSignal,
   interimAcls: readonly AclChange[] = [],
   onAclRestricted?: (change: AclChange) => void,
+  ownAclVersions?: Map<string, number>,
 ): Promise<void> {
   const send = createRequestSender(zk);
   const aclVersions = new Map<string, number>();
   const setAcl = async ({ path, acl, version }: AclChange): Promise<void> => {
-    await send(OpCode.setACL, path, { path, acl: [...acl], version: aclVersions.get(path) ?? version });
+    const request = { path, acl: [...acl], version: aclVersions.get(path) ?? version };
+    const { stat } = await send(OpCode.setACL, path, request);
+    ownAclVersions?.set(path, stat.aversion);
     aclVersions.set(path, (version + 1) | 0);
   };
   await runJobs(interimAcls, maxConcurrentAclWrites, signal, setAcl).catch(async (error: unknown) => {
@@ -128,6 +133,8 @@ const retryableErrorCodes: ReadonlySet<number> = new Set([
 interface ReconcileOptions {
   /** Skips the confirmation prompt. */
   readonly skipConfirmation: boolean;
+  /** Whether to fail instead of overwriting or deleting anything that changed after the preview. */
+  readonly shouldGuardPreview?: boolean;
   /** Maximum total amount by which sequence counters are advanced. Each step creates and deletes a child. */
   readonly maxSequenceSkips: number;
   readonly signal: AbortSignal;
@@ -191,9 +198,22 @@ export async function reconcile(
   await summary.newParentAcls.check(zk);
   if (!skipConfirmation && !(await confirm("no changes were made"))) return ExitCode.UNEXPECTED_ERROR;
   const confirmedChanges = new ConfirmedChanges();
+  const guard =
+    options.shouldGuardPreview === true ? new PreviewGuard(currentZnodes, summary.keptPaths) : null;
   let quotaHeadroomState: "enough" | "needed" | "made" = "enough";
   const restrictedAcls = new Map<string, AclChange>();
   const onAclRestricted = (change: AclChange): void => void restrictedAcls.set(change.path, change);
+  const replan = async (abortMessage: string, outcome: string): Promise<void> => {
+    currentZnodes = await readCurrentZnodes(abortMessage);
+    const changes = computeChanges();
+    summary = await summarize(
+      guard?.check(changes, currentZnodes, restrictedAcls, outcome) ?? changes,
+      abortMessage,
+    );
+    if (!summary.isEmpty) maxRequestBytes = await findRequestLimit(zk, summary.requestSizes);
+  };
+  // A prompt can stay open for a long time.
+  if (guard !== null && !skipConfirmation) await replan(unchangedMessage, "no changes were made");
   try {
     for (let attempt = 1; !summary.isEmpty; attempt++) {
       const changesToApply =
@@ -204,7 +224,15 @@ export async function reconcile(
         const interimAcls = await planAcls();
         for (const change of interimAcls) onAclRestricted(change);
         await withProgress("writing", () =>
-          writeChanges(zk, changesToApply, maxRequestBytes, signal, interimAcls, onAclRestricted),
+          writeChanges(
+            zk,
+            changesToApply,
+            maxRequestBytes,
+            signal,
+            interimAcls,
+            onAclRestricted,
+            guard?.ownAclVersions,
+          ),
         );
         if (quotaHeadroomState !== "needed") break;
         quotaHeadroomState = "made";
@@ -220,9 +248,8 @@ export async function reconcile(
         if (isQuotaExceeded) quotaHeadroomState = "needed";
       }
       confirmedChanges.add(summary);
-      currentZnodes = await readCurrentZnodes(interruptedMessage);
-      summary = await summarize(computeChanges(), interruptedMessage);
-      if (!summary.isEmpty) maxRequestBytes = await findRequestLimit(zk, summary.requestSizes);
+      await replan(interruptedMessage, "other changes may have been applied");
+      if (guard !== null) continue;
       const unconfirmedChanges = await summarize(
         confirmedChanges.filterUnconfirmed(summary.cachedChanges ?? computeChanges()),
         interruptedMessage,
@@ -334,6 +361,8 @@ export class ChangeSummary {
   readonly newParentAcls = new NewParentAcls();
   /** The paths of the existing znodes that get both a new ACL and new data or children. */
   readonly writtenAclPaths = new Set<string>();
+  /** The znodes that active sessions prevent deleting. */
+  readonly keptPaths = new Set<string>();
   #lastSetPath: string | null = null;
 
   /** Counts all changes, yielding periodically to keep the session alive. */
@@ -360,6 +389,7 @@ export class ChangeSummary {
     this.#cachedChanges?.push(change);
     if ((this.#cachedChanges?.length ?? 0) > maxCachedChanges) this.#cachedChanges = null;
     this.newParentAcls.add(change);
+    if (kind === "kept") this.keptPaths.add(path);
     // A plan lists a znode's data, then its ACL, and then its children.
     if (kind === "set") this.#lastSetPath = path;
     if (change.kind === "acl") this.#aclChanges.set(path, change);

@@ -1,15 +1,15 @@
-import { createReadStream } from "node:fs";
+import { createReadStream, fstatSync, statSync } from "node:fs";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import type { DesiredState } from "../../client/subtree/diff.ts";
+import { diffTrees, type DesiredState } from "../../client/subtree/diff.ts";
 import {
   ImportTreeBuilder,
   InvalidLineError,
   type ZnodeStore,
 } from "../../client/subtree/jsonLinesFormat.ts";
 import { JsonValueSplitter } from "../../client/subtree/jsonValues.ts";
-import { readChildNames, type Znode } from "../../client/subtree/znodeSource.ts";
+import { createZnodeSource, readChildNames, walkTree, type Znode } from "../../client/subtree/znodeSource.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { containerOwner, encodeTtlOwner } from "../../core/tree/znode/ephemeralOwner.ts";
@@ -17,12 +17,14 @@ import { createFileError, createTextDecoder } from "../../node/textFile.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
+import { LargeSet } from "../../util/largeCollections.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { getChildPath } from "../../util/znodePaths.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs } from "../connection/options.ts";
 import { createTree } from "../storedData/snapshotLoader.ts";
-import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
-import { reconcile } from "./applyImportOrRestore.ts";
+import { formatCount, printMessage, setProgress, withProgress } from "../terminal/progress.ts";
+import { ChangeSummary, reconcile } from "./applyImportOrRestore.ts";
 import { nodeCodec } from "./byteCodec.ts";
 import {
   awaitReadOnlyStep,
@@ -30,8 +32,10 @@ import {
   createStopSignal,
   openInterruptibleConnection,
 } from "./interruption.ts";
-import { parseMaxSequenceSkips, rejectChroot } from "./options.ts";
-import { readServerTree } from "./readServerTree.ts";
+import { parseChroot, parseMaxSequenceSkips } from "./options.ts";
+import { readServerTree, type ChildFilter } from "./readServerTree.ts";
+import { formatChange } from "./valueDiff.ts";
+import { writeOutput } from "./writeOutput.ts";
 
 /** Maximum number of invalid lines to report. */
 const maxReportedErrors = 10;
@@ -42,9 +46,13 @@ const maxReportedErrors = 10;
  *
  * @param file A path, or `-` for standard input.
  */
-export async function parseImportFile(file: string): Promise<DesiredState<Tree>> {
+export async function parseImportFile(
+  file: string,
+  chroot = "",
+  shouldPrune = false,
+): Promise<DesiredState<Tree>> {
   const tree = createTree(false);
-  const builder = new ImportTreeBuilder(createZnodeSink(tree), nodeCodec);
+  const builder = new ImportTreeBuilder(createZnodeSink(tree), nodeCodec, chroot);
   const lineErrors: string[] = [];
   const displayName = file === "-" ? "standard input" : file;
   let splitter: JsonValueSplitter | undefined;
@@ -91,7 +99,32 @@ export async function parseImportFile(file: string): Promise<DesiredState<Tree>>
     throw otherErrors.length > 0
       ? new ZabraError("no changes were made", "fix the lines above and try again")
       : new ZabraError(firstError, "No changes were made");
-  return builder.toDesiredState(tree);
+  const desiredState = builder.toDesiredState(tree);
+  if (!shouldPrune) return desiredState;
+  // A pipe ends normally even if the command that writes to it fails halfway.
+  if (splitter?.hasBareValues === true && !(file === "-" ? fstatSync(0) : statSync(file)).isFile())
+    throw new ZabraError(
+      `--prune cannot tell whether ${displayName} is complete`,
+      "pass a regular file, or a JSON array such as the output of zabra export --stable",
+    );
+  return { ...desiredState, prunedRoots: findPrunedRoots(desiredState) };
+}
+
+/** Returns the topmost znodes that the file lists, outside /zookeeper. */
+function findPrunedRoots({ tree, isAncestorOnly }: DesiredState<Tree>): string[] {
+  // This is also what a file from a chroot looks like if the chroot is left out of the connect string.
+  if (!isAncestorOnly("/"))
+    throw new ZabraError(
+      "--prune would cover the whole server, because the file lists /",
+      "add the chroot to --server, or remove that line to prune only below the other znodes in the file",
+    );
+  const isRootOrSystem = (znodePath: string): boolean =>
+    znodePath === "/zookeeper" || !isAncestorOnly(znodePath);
+  return Array.from(walkTree(tree, "/", isRootOrSystem)).flatMap(([parent]) =>
+    readChildNames(tree, tree.find(parent))
+      .map((name) => getChildPath(parent, name))
+      .filter((child) => child !== "/zookeeper" && !isAncestorOnly(child)),
+  );
 }
 
 function createZnodeSink(tree: Tree): ZnodeStore {
@@ -153,27 +186,70 @@ async function* decompressIfGzipped(
   }
 }
 
+/** Returns a filter that selects the znodes in the file, and everything in the pruned subtrees. */
+function createImportFilter({ tree, prunedRoots }: DesiredState<Tree>): ChildFilter {
+  const prunedPaths = new LargeSet<string>();
+  for (const root of prunedRoots ?? []) for (const [path] of walkTree(tree, root)) prunedPaths.add(path);
+  return (path) => {
+    const ref = tree.find(path);
+    return ref === noNode || prunedPaths.has(path) ? null : readChildNames(tree, ref);
+  };
+}
+
+/** Prints the diff on stdout and its summary on stderr. Resolves with the exit code. */
+async function printDryRun(
+  desiredState: DesiredState<Tree>,
+  currentTree: Tree,
+  signal: AbortSignal,
+): Promise<ExitCode> {
+  const desiredZnodes = { ...desiredState, tree: createZnodeSource(desiredState.tree) };
+  const currentZnodes = createZnodeSource(currentTree);
+  const summary = await ChangeSummary.from(diffTrees(desiredZnodes, currentZnodes), signal);
+  function* generateLines(): Generator<string, undefined> {
+    for (const change of summary.cachedChanges ?? diffTrees(desiredZnodes, currentZnodes))
+      yield formatChange(change, currentZnodes);
+  }
+  await writeOutput(generateLines(), undefined, signal);
+  for (const line of summary.formatLines()) printMessage(line);
+  printMessage(summary.isEmpty ? "nothing to change" : "dry run; no changes were made");
+  return summary.isEmpty ? ExitCode.EXECUTION_FINISHED : ExitCode.TREES_DIFFER;
+}
+
 /** Runs `zabra import`. Resolves with the exit code. */
 export async function runImport({ values, positionals, tokens }: ArgumentsOf<"import">): Promise<ExitCode> {
   const connectionArgs = toConnectionArgs(tokens);
   const [file] = positionals;
-  rejectChroot(connectionArgs, "remove the chroot, and use full paths in the file");
+  const chroot = parseChroot(connectionArgs);
   const maxSequenceSkips = parseMaxSequenceSkips(values.sequenceMax);
   const signal = createStopSignal();
   const desiredState = await withProgress(`reading ${file}`, () =>
-    awaitReadOnlyStep(parseImportFile(file), signal),
+    awaitReadOnlyStep(parseImportFile(file, chroot, values.prune), signal),
   );
-  const { tree } = desiredState;
+  const filter = createImportFilter(desiredState);
   const zk = await openInterruptibleConnection(connectionArgs, signal);
+  const readTree = async (): Promise<Tree> => {
+    const tree = await withProgress("reading znodes from the server", () =>
+      readServerTree(zk, filter, signal, [desiredState.path]),
+    );
+    if (tree.find(desiredState.path) !== noNode) return tree;
+    throw new ZabraError(
+      `the chroot ${chroot} does not exist`,
+      "correct the connect string, or create the chroot with zabra create -p /",
+      { code: "FAILED" },
+    );
+  };
   try {
+    if (values.dryRun)
+      return await awaitReadOnlyStep(
+        readTree().then((tree) => printDryRun(desiredState, tree, signal)),
+        signal,
+      );
     return await reconcile(zk, desiredState, {
       skipConfirmation: values.yes,
+      shouldGuardPreview: true,
       maxSequenceSkips,
       signal,
-      readTree: () =>
-        withProgress("reading znodes from the server", () =>
-          readServerTree(zk, (path) => readChildNames(tree, tree.find(path)), signal),
-        ),
+      readTree,
     });
   } finally {
     await closeConnection(zk);

@@ -1,27 +1,44 @@
+import { toServerPath } from "../../client/chroot.ts";
+import { parseConnectStringOrSrv } from "../../client/connectString.ts";
 import { isServerManaged } from "../../client/subtree/systemPaths.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
+import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isValidPath } from "../../util/znodePaths.ts";
-import type { ConnectionArgs } from "../connection/options.ts";
+import { defaultConnectString, type ConnectionArgs } from "../connection/options.ts";
 
-/** Rejects a chroot in the connect string, because these commands use the server's absolute paths. */
-export function rejectChroot({ server = "" }: ConnectionArgs, hint?: string): void {
+/** Returns the chroot of the connect string, or "". Throws a `ZabraError` if it is invalid. */
+export function parseChroot({ server = defaultConnectString }: ConnectionArgs): string {
+  let chroot: string;
+  try {
+    ({ chroot } = parseConnectStringOrSrv(server));
+  } catch (error) {
+    throw new ZabraError(getErrorMessage(error));
+  }
+  if (!`${chroot}/`.startsWith("/zookeeper/")) return chroot;
+  throw new ZabraError(`the chroot ${chroot} is reserved for the server`);
+}
+
+/** Rejects a chroot in the connect string, because a backup has the server's absolute paths. */
+export function rejectChroot({ server = "" }: ConnectionArgs): void {
   const slashIndex = server.indexOf("/");
   if (slashIndex !== -1 && !server.includes("://"))
     throw new ZabraError(
       `--server ${server} must not include a chroot path`,
-      hint ?? `remove the chroot, and use --path ${quoteShellArg(server.slice(slashIndex))}`,
+      `remove the chroot, and use --path ${quoteShellArg(server.slice(slashIndex))}`,
     );
 }
 
-/** Validates the root path for a restore or an export. Throws a `ZabraError` if it is invalid. */
-export function parsePathOption(path: string): string {
-  if (isValidPath(path) && !isServerManaged(path) && path !== "/zookeeper") return path;
-  throw new ZabraError(
-    isValidPath(path)
-      ? `--path ${path} is reserved for the server`
-      : `--path ${JSON.stringify(path)} is not a valid znode path; use a path such as /app`,
-  );
+/**
+ * Validates the root path for a restore or an export, and prepends the chroot. Throws a `ZabraError` if it is
+ * invalid.
+ */
+export function parsePathOption(path: string, chroot = ""): string {
+  if (!isValidPath(path))
+    throw new ZabraError(`--path ${JSON.stringify(path)} is not a valid znode path; use a path such as /app`);
+  const serverPath = toServerPath(path, chroot);
+  if (!isServerManaged(serverPath) && serverPath !== "/zookeeper") return serverPath;
+  throw new ZabraError(`--path ${path} is reserved for the server`);
 }
 
 /** Parses the --sequence-max option. Throws a `ZabraError` if it is invalid. */

@@ -88,7 +88,7 @@ export async function readIdentities(zk: ZooKeeper): Promise<{ scheme: string; i
 }
 
 /** Returns the names of the children to read for a znode, or null to read all of them. */
-type ChildFilter = (path: string) => readonly string[] | null;
+export type ChildFilter = (path: string) => readonly string[] | null;
 
 /** Returns a filter that selects the given subtrees and their ancestors. */
 export function createSubtreeFilter(roots: readonly string[]): ChildFilter {
@@ -157,7 +157,9 @@ function addZnode(tree: Tree, path: string, { stat, data, acl, aversion, nextSeq
   if (tree.find(treePath) === noNode) {
     for (const ancestor of listMissingPaths(createZnodeSource(tree), getParentPath(path)))
       tree.create(ancestor, null, null, 0n, 0, 0n, 0n);
-    tree.create(treePath, data, acl, ephemeralOwner, 0, mzxid, mtime);
+    // Clients see an owner only for ephemeral znodes. Clear its top bit, or the tree would take the sessions of
+    // server 255 for TTLs.
+    tree.create(treePath, data, acl, BigInt.asUintN(63, ephemeralOwner), 0, mzxid, mtime);
   }
   tree.setData(treePath, data, version, mzxid, mtime);
   tree.setAcl(treePath, acl, aversion);

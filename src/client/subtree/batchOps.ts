@@ -17,6 +17,11 @@ export type RequestSender = <Type extends RequestType>(
 /** Grants all permissions to anyone. Most clients create znodes with this ACL. */
 export const openAcl: ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 
+/** Returns the ACL that applies to a znode. An empty ACL is open. */
+export function getEffectiveAcl(acl: readonly ACL[]): readonly ACL[] {
+  return acl.length === 0 ? openAcl : acl;
+}
+
 /** Grants all permissions to the identities with which the session has authenticated. */
 export const creatorAllEntry: ACL = { perms: 31, id: { scheme: "auth", id: "" } };
 

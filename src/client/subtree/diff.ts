@@ -10,7 +10,7 @@ import {
   buildCreateOpFromZnode,
   buildDeleteOp,
   estimateOpBytes,
-  openAcl,
+  getEffectiveAcl,
   opOverheadBytes,
   type OpGroup,
 } from "./batchOps.ts";
@@ -37,8 +37,13 @@ export interface DesiredState<Source = ZnodeSource> {
   readonly tree: Source;
   /** The root of the subtree to change. The subtree's quotas are included. */
   readonly path: string;
-  /** Whether to delete znodes that are not in `tree`. */
+  /**
+   * Whether `tree` is a server's complete state. If so, znodes that are not in `tree` are deleted, and so are
+   * ephemeral znodes that occupy its paths.
+   */
   readonly shouldPrune: boolean;
+  /** Otherwise, the disjoint subtrees in which to delete the persistent znodes that are not in `tree`. */
+  readonly prunedRoots?: readonly string[];
   /**
    * Returns true for znodes that are needed only as ancestors of the desired znodes. They are created if
    * missing, but never modified.
@@ -132,7 +137,7 @@ export function* planHeadroomChanges(
   current: ZnodeSource,
 ): Generator<Change, undefined> {
   const { tree, path } = desired;
-  if (desired.shouldPrune) yield* planDeletions(desired, current);
+  yield* planDeletions(desired, current);
   if (isQuotaPath(path)) return;
   for (const [znodePath, znode] of walkZnodes(tree, getQuotaPath(path)))
     if (isQuotaIncrease(current, znodePath, znode)) yield* planZnode(desired, current, znodePath, znode);
@@ -153,14 +158,14 @@ function isQuotaIncrease(current: ZnodeSource, path: string, { data }: Znode): b
 
 /** Yields deletions, children before their parents. */
 function* planDeletions(desired: DesiredState, current: ZnodeSource): Generator<Change, undefined> {
-  const { tree, path } = desired;
+  const { tree, path, shouldPrune, prunedRoots = [] } = desired;
   const extraneousZnodes: [path: string, version: number, isEphemeral: boolean][] = [];
   let visitedCount = 0;
-  for (const root of withQuotaRoot(path))
+  for (const root of shouldPrune ? withQuotaRoot(path) : prunedRoots)
     for (const [znodePath, { kind, version }] of walkZnodes(current, root, isServerManaged)) {
       if (++visitedCount % znodesPerPause === 0) yield pauseMarker;
       const isDesired = tree.isPersistent(znodePath);
-      if (!builtinPaths.has(znodePath) && !(isDesired && kind !== "normal"))
+      if (!builtinPaths.has(znodePath) && !(isDesired && (kind !== "normal" || !shouldPrune)))
         extraneousZnodes.push([znodePath, version, kind === "normal" && !isDesired]);
     }
   const retainedPaths = new Set<string>();
@@ -232,12 +237,11 @@ function* diffZnode(
     !isSameData(existingZnode.data, znode.data)
   )
     yield { kind: "set", path, data: znode.data, version: existingZnode.version };
-  if (!preservedFields.includes("acl") && !isSameAcl(getEffectiveAcl(existingZnode), getEffectiveAcl(znode)))
-    yield { kind: "acl", path, acl: getEffectiveAcl(znode), version: existingZnode.aversion };
-}
-
-function getEffectiveAcl({ acl }: Znode): readonly ACL[] {
-  return acl.length === 0 ? openAcl : acl;
+  if (
+    !preservedFields.includes("acl") &&
+    !isSameAcl(getEffectiveAcl(existingZnode.acl), getEffectiveAcl(znode.acl))
+  )
+    yield { kind: "acl", path, acl: getEffectiveAcl(znode.acl), version: existingZnode.aversion };
 }
 
 /**
@@ -331,7 +335,7 @@ export function* changesToOps(
 
 function toCreateOp(
   { path, znode }: Extract<Change, { kind: "create" }>,
-  acl: readonly ACL[] = getEffectiveAcl(znode),
+  acl: readonly ACL[] = getEffectiveAcl(znode.acl),
 ): MultiRequestOp {
   return buildCreateOpFromZnode(path, { ...znode, acl });
 }
@@ -375,11 +379,11 @@ function* generateSequenceSkipOps(
   const inlineCount = pendingCreate === null ? 0 : Math.min(count, maxInlineCount);
   if (pendingCreate !== null) {
     const isLocked = inlineCount < count && onLock !== null;
-    if (isLocked) onLock(path, getEffectiveAcl(pendingCreate.znode));
+    if (isLocked) onLock(path, getEffectiveAcl(pendingCreate.znode.acl));
     // The temporary ACL keeps only the read permissions of the final ACL, so only a superuser can create
     // children.
     const acl = isLocked
-      ? getEffectiveAcl(pendingCreate.znode).map(({ perms, id }) => ({ perms: perms & Perms.READ, id }))
+      ? getEffectiveAcl(pendingCreate.znode.acl).map(({ perms, id }) => ({ perms: perms & Perms.READ, id }))
       : undefined;
     // Clients must not see the new znode before its sequence number is correct.
     if (inlineCount === 0) yield* generateCreateOps(pendingCreate, maxRequestBytes, acl);

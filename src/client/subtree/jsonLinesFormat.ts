@@ -4,9 +4,17 @@ import { limitNodeName, statNodeName } from "../../core/tree/quota/statsTrack.ts
 import { maxTtlMs } from "../../core/tree/znode/ephemeralOwner.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { getChildPath, getParentPath, isValidPath } from "../../util/znodePaths.ts";
+import { toClientPath } from "../chroot.ts";
 import { openAcl } from "./batchOps.ts";
 import type { DesiredState, PreservedField } from "./diff.ts";
-import { builtinPaths, isQuotaStatsPath, isServerManaged, quotaRoot, withQuotaRoot } from "./systemPaths.ts";
+import {
+  builtinPaths,
+  isQuotaPath,
+  isQuotaStatsPath,
+  isServerManaged,
+  quotaRoot,
+  withQuotaRoot,
+} from "./systemPaths.ts";
 import {
   decodeText,
   emptyZnode,
@@ -34,7 +42,11 @@ export class ImportTreeBuilder {
   readonly #implicitPaths = new Set(builtinPaths);
   readonly #preservedFields = new Map<string, readonly PreservedField[]>();
 
-  constructor(store: ZnodeStore, codec: ByteCodec) {
+  readonly #chroot: string;
+
+  /** @param chroot Is prepended to each path. */
+  constructor(store: ZnodeStore, codec: ByteCodec, chroot = "") {
+    this.#chroot = chroot;
     this.#store = store;
     this.#codec = codec;
   }
@@ -43,10 +55,11 @@ export class ImportTreeBuilder {
    * Parses a JSON value and adds its znode to the store. Throws an `InvalidLineError` if it is invalid.
    */
   add(line: string): void {
-    const { path, data, acl, isContainer, ttlMs, nextSequence, preservedFields } = parseLine(
-      line,
-      this.#codec,
-    );
+    const znodeLine = parseLine(line, this.#codec);
+    const { data, acl, isContainer, ttlMs, nextSequence, preservedFields } = znodeLine;
+    if (this.#chroot !== "" && isQuotaPath(znodeLine.path))
+      throw new InvalidLineError("a quota cannot be imported under a chroot; remove this line");
+    const path = znodeLine.path === "/" ? this.#chroot || "/" : this.#chroot + znodeLine.path;
     if (isServerManaged(path) || isQuotaStatsPath(path))
       throw new InvalidLineError(`${path} is managed by the server; remove this line`);
     const exists = this.#store.has(path);
@@ -77,7 +90,7 @@ export class ImportTreeBuilder {
   toDesiredState<Source>(tree: Source): DesiredState<Source> {
     return {
       tree,
-      path: "/",
+      path: this.#chroot || "/",
       shouldPrune: false,
       isAncestorOnly: (path) => this.#implicitPaths.has(path),
       getPreservedFields: (path) => this.#preservedFields.get(path) ?? [],
@@ -87,6 +100,13 @@ export class ImportTreeBuilder {
 
 /** Built-in znodes that are not exported, because they exist on every server and are never modified. */
 const unexportedPaths: ReadonlySet<string> = new Set(["/zookeeper", quotaRoot]);
+
+export interface ExportOptions {
+  /** Is removed from each path. Quotas are outside a chroot, so they are omitted. */
+  readonly chroot?: string;
+  /** Whether to omit everything except paths, data and ACLs. */
+  readonly isStable?: boolean;
+}
 
 /**
  * Yields the export lines for a znode, its descendants and their quotas. The order depends only on the paths,
@@ -99,16 +119,23 @@ export function* exportLines(
   path: string,
   onSkipped: (path: string) => void,
   codec: ByteCodec,
+  { chroot = "", isStable = false }: ExportOptions = {},
 ): Generator<string, undefined> {
+  const hasQuotas = chroot === "" && !isStable;
+  const isExcluded = (znodePath: string): boolean =>
+    isServerManaged(znodePath) || (!hasQuotas && isQuotaPath(znodePath));
   for (const root of withQuotaRoot(path))
-    for (const [znodePath, znode] of walkZnodes(tree, root, isServerManaged)) {
+    for (const [znodePath, znode] of walkZnodes(tree, root, isExcluded)) {
       if (unexportedPaths.has(znodePath) || isQuotaStatsPath(znodePath)) continue;
-      if (znode.kind === "normal") onSkipped(znodePath);
+      const { kind, data, acl, created } = znode;
+      const clientPath = toClientPath(znodePath, chroot);
+      if (kind === "normal") onSkipped(clientPath);
+      else if (isStable) yield formatLine(clientPath, { ...emptyZnode, data, acl }, 0, codec);
       else
         yield formatLine(
-          znodePath,
+          clientPath,
           znode,
-          znode.created > 0 ? countPersistentChildren(tree, znodePath) : 0,
+          created > 0 ? countPersistentChildren(tree, znodePath) : 0,
           codec,
         );
     }

@@ -10,6 +10,8 @@ const maxValueLength = 64 * 1024 * 1024;
 export class JsonValueSplitter {
   /** The line on which the current value starts, or which has undecodable bytes. */
   lineNumber = 1;
+  /** Whether a value was outside an array. If so, truncation between two values is undetectable. */
+  hasBareValues = false;
   readonly #decoder: { decode(bytes: Uint8Array, options: { stream: boolean }): string };
   #currentLine = 1;
   #value = "";
@@ -58,6 +60,7 @@ export class JsonValueSplitter {
         if (char === (this.#isInArray ? "]" : "[")) this.#isInArray = !this.#isInArray;
         else if (char.trim() !== "" && !(char === "," && this.#isInArray)) {
           [start, this.#depth, this.lineNumber] = [i, 1, this.#currentLine];
+          this.hasBareValues ||= !this.#isInArray;
           this.#state = char === "{" ? "object" : "other";
         }
       } else if (this.#isEndOfValue(char)) {

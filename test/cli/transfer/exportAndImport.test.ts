@@ -122,14 +122,6 @@ describe("the export and import tooling", function () {
     expect(importResult.code).to.equal(0);
   });
 
-  it("rejects a chroot in --server with a command-specific hint", async () => {
-    const chrootArgs = ["--server", `${server.connectString}/app`];
-    expect((await runCli("export", ...chrootArgs)).stderr).to.include("use --path /app");
-    expect((await runCli("import", jsonlFile, ...chrootArgs)).stderr).to.include(
-      "use full paths in the file",
-    );
-  });
-
   it("imports gzipped input from a file or standard input", async () => {
     const gzippedInput = gzipSync('{"path":"/a","data":"x"}\n{"path":"/a/b","data":"y"}\n');
     writeFileSync(jsonlFile, gzippedInput);

@@ -1,0 +1,190 @@
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { expect } from "chai";
+import { reconcile } from "../../../src/cli/transfer/applyImportOrRestore.ts";
+import { parseImportFile } from "../../../src/cli/transfer/importCommand.ts";
+import { readServerTree } from "../../../src/cli/transfer/readServerTree.ts";
+import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
+import { walkTree } from "../../../src/client/subtree/znodeSource.ts";
+import { startServer, type StartedServer } from "../../../src/index.ts";
+import { runCli, spawnCli } from "../cliProcess.ts";
+
+describe("a subtree in version control", function () {
+  this.timeout(60_000);
+  let file = "";
+  let server: StartedServer;
+  let zk: ZooKeeper;
+
+  beforeEach(async () => {
+    file = join(mkdtempSync(join(tmpdir(), "zabra-git-")), "config.json");
+    server = await startServer();
+    zk = await connect(server.connectString);
+    for (const path of ["/prod", "/prod/same", "/prod/url", "/prod/old", "/other"])
+      await zk.create(path, "1");
+    writeFileSync(file, '[{"path":"/","data":"1"},{"path":"/same","data":"1"},{"path":"/url","data":"2"}]');
+  });
+
+  afterEach(async () => {
+    await zk.close();
+    await server.stop();
+    rmSync(join(file, ".."), { recursive: true, force: true });
+  });
+
+  const runUnder = (chroot: string, ...args: string[]) =>
+    runCli(...args, "--server", server.connectString + chroot);
+  const prune = (chroot: string) => runUnder(chroot, "import", file, "--prune", "--yes");
+  const createAcl = (perms: string) => [{ scheme: "world", id: "anyone", perms }];
+  const readState = async (): Promise<string[]> =>
+    Array.from(walkTree(await readServerTree(zk, () => null), "/prod"), ([path, { data, acl }]) =>
+      [path, Buffer.from(data ?? []), acl[0].perms].join(" "),
+    );
+
+  it("exports the same file after a child has come and gone", async () => {
+    await zk.create("/prod/lock-", "", { mode: "ephemeral-sequential" });
+    await zk.create("/zookeeper/quota/prod");
+    expect((await runUnder("/prod", "export", "--stable")).stdout).to.equal(
+      '[\n{"path":"/","data":"1"},\n{"path":"/old","data":"1"},\n{"path":"/same","data":"1"},\n' +
+        '{"path":"/url","data":"1"}\n]\n',
+    );
+    expect((await runUnder("", "export", "--stable")).stdout).not.to.match(/next|zookeeper/);
+  });
+
+  it("promotes one chroot to another without access to the server's root", async () => {
+    await zk.create("/other/url", "2", { acl: createAcl("ra") });
+    await zk.create("/other/zookeeper", "3");
+    await zk.setAcl("/", createAcl("a"));
+    expect(await runUnder("/other", "export", "--stable", "-o", file)).to.include({ code: 0, stderr: "" });
+    const dryRun = await runUnder("/prod", "import", file, "--prune", "--dry-run");
+    expect(dryRun.code, dryRun.stderr).to.equal(22);
+    expect(dryRun.stdout)
+      .to.include("--- /prod/old\n+++ /prod/old (does not exist)\n@@ -1,1 +0,0 @@\n-1\n")
+      .and.include("--- /prod/url\n+++ /prod/url\n@@ -1,1 +1,1 @@\n-1\n+2\n")
+      .and.include("+++ /prod/url (ACL)\n@@ -1,1 +1,1 @@\n-world:anyone:cdrwa\n+world:anyone:ra\n");
+    expect(await zk.children("/prod")).to.have.members(["old", "same", "url"]);
+    expect(await prune("/prod")).to.include({ code: 0 });
+    expect((await runUnder("/prod", "export", "--stable")).stdout).to.equal(readFileSync(file, "utf8"));
+    expect(await runUnder("/prod", "import", file, "--prune", "--dry-run")).to.include({
+      code: 0,
+      stdout: "",
+    });
+  });
+
+  it("prunes only below the listed znodes, and keeps ephemeral znodes, their ancestors and quotas", async () => {
+    for (const path of ["/prod/old/a", "/prod/old/b", "/prod/url/x", "/zookeeper/quota/prod", "/other/x"])
+      await zk.create(path);
+    for (const path of ["/prod/old/a/lock", "/prod/member"]) await zk.create(path, "", { mode: "ephemeral" });
+    const paths = ["/prod", "/prod/member", "/prod/url/y", "/other/y", "/zookeeper", "/zookeeper/quota"];
+    writeFileSync(file, paths.map((path) => JSON.stringify({ path })).join("\n"));
+    expect(await prune("")).to.include({ code: 0 });
+    expect((await readState()).map((line) => line.split(" ")[0].slice(5)).join()).to.equal(
+      ",/member,/old,/old/a,/old/a/lock,/url,/url/y",
+    );
+    expect(await zk.ephemerals()).to.have.length(2);
+    expect(await zk.children("/other")).to.have.members(["x", "y"]);
+    expect(await zk.children("/zookeeper/quota")).to.deep.equal(["prod"]);
+    expect(await runUnder("", "import", file, "--prune", "--dry-run")).to.include({ code: 0 });
+  });
+
+  it("changes nothing if the chroot is omitted or misspelled, or the file has quotas", async () => {
+    const state = await readState();
+    expect((await prune("")).stderr).to.include("--prune would cover the whole server");
+    expect((await prune("/prdo")).stderr).to.include("the chroot /prdo does not exist");
+    writeFileSync(file, '{"path":"/zookeeper/quota/app"}');
+    expect((await prune("/prod")).stderr).to.include("line 1: a quota cannot be imported under a chroot");
+    expect(await readState()).to.deep.equal(state);
+    expect(await zk.children("/")).to.have.members(["other", "prod", "zookeeper"]);
+  });
+
+  it("changes nothing if a znode in the pruned subtree is unreadable", async () => {
+    await zk.create("/prod/secret", "", { acl: createAcl("c") });
+    const { code, stderr } = await prune("/prod");
+    expect([code, stderr.includes("/prod/secret")]).to.deep.equal([1, true]);
+    expect(await zk.children("/prod")).to.have.length(4);
+  });
+
+  it("prunes from a pipe only if the input is a complete array", async () => {
+    for (const [input, code, childCount] of [
+      ['{"path":"/"}\n', 2, 3],
+      ['[{"path":"/"},\n', 2, 3],
+      ['[{"path":"/"}]', 0, 0],
+    ] as const) {
+      const child = spawnCli("import", "-", "--prune", "--yes", "--server", `${server.connectString}/prod`);
+      child.stdin.end(input);
+      const [stderr] = await Promise.all([text(child.stderr), once(child, "exit")]);
+      expect([child.exitCode, (await zk.children("/prod")).length], stderr).to.deep.equal([code, childCount]);
+    }
+  });
+
+  /** Imports with --prune. Runs `interfere` during the prompt, or without a prompt just before the writes. */
+  async function importWhile(interfere: () => Promise<unknown>, hasPrompt: boolean): Promise<string> {
+    let readCount = 0;
+    return reconcile(zk, await parseImportFile(file, "/prod", true), {
+      skipConfirmation: !hasPrompt,
+      shouldGuardPreview: true,
+      maxSequenceSkips: 0,
+      signal: new AbortController().signal,
+      print: () => {},
+      confirm: () => interfere().then(() => true),
+      readTree: async () => {
+        const tree = await readServerTree(zk, () => null);
+        if (!hasPrompt && readCount++ === 0) await interfere();
+        return tree;
+      },
+    }).then(String, String);
+  }
+
+  const recreate = (path: string, mode: "persistent" | "ephemeral") =>
+    zk.delete(path).then(() => zk.create(path, "theirs", { mode }));
+  const conflicts: [
+    change: string,
+    path: string,
+    interfere: (path: string) => Promise<unknown>,
+    prompts: boolean[],
+  ][] = [
+    ["new data", "/prod/url", (path) => zk.set(path, "theirs"), [true, false]],
+    ["new data in an obsolete znode", "/prod/old", (path) => zk.set(path, "theirs"), [true, false]],
+    ["a new child of an obsolete znode", "/prod/old/new", (path) => zk.create(path), [true, false]],
+    ["a deletion", "/prod/url", (path) => zk.delete(path), [true, false]],
+    ["new data in a znode that was up to date", "/prod/same", (path) => zk.set(path, "theirs"), [true]],
+    ["a new ACL of an obsolete znode", "/prod/old", (path) => zk.setAcl(path, createAcl("r")), [true]],
+    ["a recreated znode with the same version", "/prod/url", (path) => recreate(path, "persistent"), [true]],
+  ];
+  for (const [change, path, interfere, prompts] of conflicts)
+    for (const hasPrompt of prompts)
+      it(`does not overwrite ${change} ${hasPrompt ? "from during the prompt" : "with --yes"}`, async () => {
+        let state: string[] = [];
+        const outcome = await importWhile(
+          () => interfere(path).then(async () => (state = await readState())),
+          hasPrompt,
+        );
+        expect(outcome).to.include(`${path} changed after the preview`);
+        expect(await readState()).to.deep.equal(state);
+      });
+
+  it("keeps an obsolete znode that is recreated as ephemeral during the prompt", async () => {
+    expect(await importWhile(() => recreate("/prod/old", "ephemeral"), true)).to.equal("0");
+    expect(await zk.ephemerals()).to.deep.equal(["/prod/old"]);
+  });
+
+  it("does not delete a znode that the preview listed as kept", async () => {
+    await zk.create("/prod/old/lock", "", { mode: "ephemeral" });
+    expect(await importWhile(() => zk.delete("/prod/old/lock"), true)).to.include("/prod/old changed after");
+  });
+
+  it("continues after an ephemeral child appears, and recognizes its own interim ACL", async () => {
+    writeFileSync(file, '{"path":"/","data":"1"}{"path":"/url","data":"2","acl":["world:anyone:rwa"]}');
+    await zk.addAuth("digest", "bob:secret");
+    expect(await importWhile(() => zk.create("/prod/old/lock", "", { mode: "ephemeral" }), false)).to.equal(
+      "0",
+    );
+    expect(await readState()).to.deep.equal([
+      "/prod 1 31",
+      "/prod/old 1 31",
+      "/prod/old/lock  31",
+      "/prod/url 2 19",
+    ]);
+  });
+});
