@@ -19,10 +19,12 @@ interface Side {
 const missingSide: Side = { label: "(does not exist)", text: null };
 
 /**
- * Maximum number of added and removed lines for which the shortest diff is computed, which takes quadratic
- * time. Beyond this, all lines are displayed as replaced.
+ * Returns the maximum number of added and removed lines for which the shortest diff is computed. That takes
+ * quadratic time, so the limit keeps the time proportional to the size. Beyond it, all lines are replaced.
  */
-const maxEditLength = 2000;
+function getMaxEditLength(oldText: string, newText: string): number {
+  return 100 + 2 * Math.ceil(Math.sqrt(oldText.length + newText.length));
+}
 
 /** Returns a unified diff of the data and the ACL that a change writes or deletes. Empty for other changes. */
 export function formatChange(change: Change, currentZnodes: ZnodeSource): string {
@@ -77,7 +79,10 @@ function diffLines(oldText: string | null, newText: string | null): string[] {
   const patch =
     oldText === null || newText === null
       ? undefined
-      : structuredPatch("", "", `${oldText}\n`, `${newText}\n`, "", "", { context: 3, maxEditLength });
+      : structuredPatch("", "", `${oldText}\n`, `${newText}\n`, "", "", {
+          context: 3,
+          maxEditLength: getMaxEditLength(oldText, newText),
+        });
   return (patch?.hunks ?? replaceAllLines(oldText, newText)).flatMap(
     ({ oldStart, oldLines, newStart, newLines, lines }) => [
       `@@ -${oldStart},${oldLines} +${newStart},${newLines} @@`,
