@@ -96,7 +96,8 @@ export const changeDescriptions = {
 } as const;
 
 const pauseMarker: Change = { kind: "pause", path: "" };
-const znodesPerPause = 1000;
+/** Small enough that a session survives the comparison of znodes that are thousands of levels deep. */
+const znodesPerPause = 50;
 
 /**
  * Yields the changes that transform the current tree into the desired tree, in dependency order. Neither tree
