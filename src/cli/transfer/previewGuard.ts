@@ -6,7 +6,7 @@ import { ZabraError } from "../../util/zabraError.ts";
 
 /**
  * Rejects a recomputed plan that would overwrite or delete something that the preview did not show. Compares
- * contents, because a version reveals neither a recreated znode nor a new ACL on a znode that is to be deleted.
+ * contents, because the version of the data reveals neither a recreated znode nor a new ACL.
  */
 export class PreviewGuard {
   /** The `aversion` that resulted from this command's last write to each ACL. */

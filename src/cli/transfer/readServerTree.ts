@@ -157,8 +157,8 @@ function addZnode(tree: Tree, path: string, { stat, data, acl, aversion, nextSeq
   if (tree.find(treePath) === noNode) {
     for (const ancestor of listMissingPaths(createZnodeSource(tree), getParentPath(path)))
       tree.create(ancestor, null, null, 0n, 0, 0n, 0n);
-    // Clients see an owner only for ephemeral znodes. Clear its top bit, or the tree would take the sessions of
-    // server 255 for TTLs.
+    // Clients see an owner only for ephemeral znodes. Clear its top bit, or the tree would take the
+    // sessions of server 255 for TTLs.
     tree.create(treePath, data, acl, BigInt.asUintN(63, ephemeralOwner), 0, mzxid, mtime);
   }
   tree.setData(treePath, data, version, mzxid, mtime);

@@ -26,7 +26,7 @@ function getMaxEditLength(oldText: string, newText: string): number {
   return 100 + 2 * Math.ceil(Math.sqrt(oldText.length + newText.length));
 }
 
-/** Returns a unified diff of the data and the ACL that a change writes or deletes. Empty for other changes. */
+/** Returns a unified diff of the data and the ACL that a change writes or deletes, or "". */
 export function formatChange(change: Change, currentZnodes: ZnodeSource): string {
   const { path } = change;
   const oldZnode = currentZnodes.get(path);

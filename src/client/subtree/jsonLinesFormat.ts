@@ -214,7 +214,7 @@ const fieldNames: ReadonlySet<string> = new Set([
   "next",
 ]);
 
-/** Maximum depth of a path. Creating its ancestors takes time and memory that grow with the square of this. */
+/** Maximum depth of a path. The cost of creating its ancestors grows with the square of the depth. */
 const maxDepth = 32_768;
 
 /** Thrown for an invalid line in an import file. The message describes the problem and how to fix it. */

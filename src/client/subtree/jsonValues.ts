@@ -1,11 +1,11 @@
 import { InvalidLineError } from "./jsonLinesFormat.ts";
 
-/** Maximum length of one value. A znode can hold 1 MB by default, which escaping can make six times as long. */
+/** Maximum length of one value. Escaping can make the default maximum of 1 MB six times as long. */
 const maxValueLength = 64 * 1024 * 1024;
 
 /**
- * Splits a stream into the JSON values that it contains, one after another or in arrays. `JSON.parse` validates
- * the values. Throws an `InvalidLineError` if the rest of the stream is unreadable.
+ * Splits a stream into the JSON values that it contains, one after another or in arrays. `JSON.parse`
+ * validates the values. Throws an `InvalidLineError` if the rest of the stream is unreadable.
  */
 export class JsonValueSplitter {
   /** The line on which the current value starts, or which has undecodable bytes. */
@@ -27,7 +27,7 @@ export class JsonValueSplitter {
 
   /** Yields the values that end in this chunk. */
   *push(chunk: Uint8Array): Generator<string, undefined> {
-    // Decode each line separately, so that an error has a line number. In UTF-16LE, a line feed ends with NUL.
+    // Decode each line separately, so that an error has a line number. In UTF-16LE, NUL follows LF.
     for (let start = 0, end = 0; start < chunk.length; start = end) {
       end = chunk.indexOf(10, start) + 1 || chunk.length;
       if (chunk[end] === 0) end++;
