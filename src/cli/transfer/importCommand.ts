@@ -116,7 +116,7 @@ function findPrunedRoots({ tree, isAncestorOnly }: DesiredState<Tree>): string[]
   if (!isAncestorOnly("/"))
     throw new ZabraError(
       "--prune would cover the whole server, because the file lists /",
-      "add the chroot to --server, or remove that line to prune only below the other znodes in the file",
+      "add the chroot to --server, or use an export of a subtree",
     );
   const isRootOrSystem = (znodePath: string): boolean =>
     znodePath === "/zookeeper" || !isAncestorOnly(znodePath);
