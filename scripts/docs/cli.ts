@@ -52,7 +52,7 @@ const exitCodeMeanings: Readonly<Record<number, string>> & Readonly<Record<ExitC
     "The message names the file and the remedy; see [Troubleshooting](../troubleshooting.md). An " +
     "ensemble member first attempts an " +
     "[automatic repair](../reliability.md#automatic-repair).",
-  22: "`zabra observe` found a difference between its data and the ensemble's.",
+  22: "`zabra observe` or `zabra import --dry-run` found a difference between its data and the ensemble's.",
   30: "A znode command did not find the znode or, for `zabra create`, its parent.",
   31: "`zabra create` found that the znode already exists.",
   32: "`zabra delete` found that the znode has children.",

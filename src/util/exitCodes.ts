@@ -30,7 +30,7 @@ export const ExitCode = {
    * writes.
    */
   DATA_CORRUPTED: 21,
-  /** Zabra-specific: `zabra observe` detected that its tree differs from the ensemble's. */
+  /** Zabra-specific: `zabra observe` or `zabra import --dry-run` found that the ensemble's tree differs. */
   TREES_DIFFER: 22,
   /** A second SIGINT arrived while the server was stopping (128 + 2). */
   INTERRUPTED_TWICE: 130,

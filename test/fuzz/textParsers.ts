@@ -6,7 +6,7 @@ import { nodeCodec } from "../../src/cli/transfer/byteCodec.ts";
 import { parseConnectString } from "../../src/client/connectString.ts";
 import { parseEnsembleConfig } from "../../src/client/ensembleConfig.ts";
 import { parseAclEntry, parseLine } from "../../src/client/subtree/jsonLinesFormat.ts";
-import { isJson, tokenizeJson } from "../../src/console/web/znode/json.ts";
+import { isJson, tokenizeJson } from "../../src/util/json.ts";
 import { parseIpAddress } from "../../src/core/auth/providers/ip.ts";
 import { isX500Name } from "../../src/core/auth/providers/x509.ts";
 import { AuthToLocal } from "../../src/core/auth/sasl/authToLocal.ts";

@@ -579,6 +579,7 @@ export const commands = {
     },
     options: {
       ...selectionOptions,
+      stable: createFlagOption("for version control: write a JSON array with only paths, data and ACLs"),
       output: {
         ...createStringOption("<file>", "write to this file atomically"),
         short: "-o",
@@ -594,7 +595,14 @@ export const commands = {
     arguments: {
       "<file>": "a file in the format of zabra export, optionally gzipped, or - for standard input",
     },
-    options: { yes: yesOption, sequenceMax: maxSequenceSkipsOption, ...connectionOptions, help: helpOption },
+    options: {
+      dryRun: createFlagOption("print a diff of the data and ACLs, and change nothing"),
+      prune: createFlagOption("below the znodes in the file, delete the znodes that the file lacks"),
+      yes: yesOption,
+      sequenceMax: maxSequenceSkipsOption,
+      ...connectionOptions,
+      help: helpOption,
+    },
   },
   doctor: {
     summary: "Diagnose a server's files, configuration or ensemble",

@@ -328,8 +328,10 @@ export const commandTopics: Readonly<
     group: "znodes",
     notes: [
       "The command reads the whole file, previews the changes, and asks for confirmation. Znodes that " +
-        "are not in the file are left unchanged. If a line has no data field, only the fields that it " +
-        "specifies are updated. Versions and timestamps are not imported.",
+        "are not in the file are left unchanged, except with --prune. If a line has no data field, only " +
+        "the fields that it specifies are updated. Versions and timestamps are not imported.",
+      "The file can be any sequence of JSON objects, or an array of them. An object can have up to 64 MiB, " +
+        "and a path up to 32,768 levels.",
     ],
     examples: [
       ["Preview the changes and ask for confirmation", "zabra import app.jsonl"],
@@ -340,6 +342,7 @@ export const commandTopics: Readonly<
       0: "the import is complete, or there was nothing to change",
       1: "the import failed, was interrupted or was not confirmed",
       2: invalidInput,
+      22: "--dry-run found differences",
     },
   },
   backup: {

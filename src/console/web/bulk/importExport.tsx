@@ -6,6 +6,7 @@ import {
   InvalidLineError,
   type ByteCodec,
 } from "../../../client/subtree/jsonLinesFormat.ts";
+import { JsonValueSplitter } from "../../../client/subtree/jsonValues.ts";
 import { builtinPaths, quotaRoot, withQuotaRoot } from "../../../client/subtree/systemPaths.ts";
 import { emptyZnode } from "../../../client/subtree/znodeSource.ts";
 import { getAncestorPaths } from "../../../util/znodePaths.ts";
@@ -195,16 +196,6 @@ export function createImportOperation(): BulkOperation {
 /** Maximum number of invalid lines to report. */
 const maxErrors = 10;
 
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
-function decodeLine(line: Uint8Array): string {
-  try {
-    return decoder.decode(line);
-  } catch {
-    throw new InvalidLineError("invalid UTF-8; save the file as UTF-8");
-  }
-}
-
 /** Parses an export file. Rejects with an error that lists the first invalid lines. */
 async function parseImportFile(task: BulkTask, file: unknown): Promise<DesiredState> {
   if (!(file instanceof File)) throw new Error("Choose a file");
@@ -217,23 +208,26 @@ async function parseImportFile(task: BulkTask, file: unknown): Promise<DesiredSt
   for (const path of builtinPaths) tree.put(path, emptyZnode);
   const treeBuilder = new ImportTreeBuilder(tree, browserCodec);
   const errors: string[] = [];
-  function* parseLines(bytes: Uint8Array): Generator<undefined> {
-    for (let offset = 0, lineNumber = 1; offset < bytes.length && errors.length < maxErrors; lineNumber++) {
-      const lineEnd = bytes.indexOf(10, offset) + 1 || bytes.length;
-      try {
-        const text = decodeLine(bytes.subarray(offset, lineEnd)).replace(/\n$/, "");
-        treeBuilder.add(lineNumber === 1 ? text.replace(/^\ufeff/, "") : text);
-      } catch (error) {
-        if (!(error instanceof InvalidLineError)) throw error;
-        errors.push(`Line ${lineNumber}: ${error.message}`);
+  const splitter = new JsonValueSplitter(new TextDecoder("utf-8", { fatal: true }));
+  const recordError = (error: unknown): void => {
+    if (!(error instanceof InvalidLineError)) throw error;
+    errors.push(`Line ${splitter.lineNumber}: ${error.message}`);
+  };
+  function* parseValues(bytes: Uint8Array): Generator<undefined> {
+    for (const values of [splitter.push(bytes), splitter.end()])
+      for (const value of values) {
+        try {
+          treeBuilder.add(value);
+        } catch (error) {
+          recordError(error);
+        }
+        if (errors.length === maxErrors) return;
+        if (tree.byPath.size > maxScanZnodes) throw createLimitError();
+        task.progressText = `Read ${formatCount(splitter.lineNumber, "line")}`;
+        yield;
       }
-      if (lineNumber > 2 * maxScanZnodes || tree.byPath.size > maxScanZnodes) throw createLimitError();
-      offset = lineEnd;
-      task.progressText = `Read ${formatCount(lineNumber, "line")}`;
-      yield;
-    }
   }
-  await task.collect(parseLines(content));
+  await task.collect(parseValues(content)).catch(recordError);
   if (errors.length > 0) throw new Error(errors.join("\n"));
   return treeBuilder.toDesiredState(tree);
 }

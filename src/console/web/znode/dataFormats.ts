@@ -1,6 +1,6 @@
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { escapeInvisible } from "../../../util/escapeInvisible.ts";
-import { detectSingleLineLayout, formatJson, formatJsonInChunks, isJson } from "./json.ts";
+import { detectSingleLineLayout, formatJson, formatJsonInChunks, isJson } from "../../../util/json.ts";
 import { detectRasterImage } from "./rasterImage.ts";
 import { exceedsLineCount, normalizeLineEndings } from "./textLines.ts";
 

@@ -22,7 +22,7 @@ import {
   type DataFormat,
   type FormattedData,
 } from "./dataFormats.ts";
-import { isJson, tokenizeJson } from "./json.ts";
+import { isJson, tokenizeJson } from "../../../util/json.ts";
 import { detectRasterImage } from "./rasterImage.ts";
 import {
   applyEdit,
