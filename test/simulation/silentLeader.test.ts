@@ -2,13 +2,12 @@ import { expect } from "chai";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { CreateSessionRequest } from "../../protocol/records/client.ts";
 import { PeerState } from "../../protocol/records/election.ts";
-import { defaultEnsembleConfig } from "../harness/defaultOptions.ts";
 import { IdleEnsemble } from "./ensemble/idleEnsemble.ts";
 
 const usualOptions = {
   tickTimeMs: 2000,
   syncLimit: 5,
-  leaderTimeoutMs: defaultEnsembleConfig.leaderTimeoutMs,
+  leaderTimeoutMs: 1800,
 };
 const syncLimitMs = 10_000;
 
@@ -229,33 +228,22 @@ describe("silent leader detection", () => {
     expect(findSuccessor()).to.not.equal(null);
   });
 
-  for (const pauseMs of [3000, 60_000])
-    it(`starts session timeouts when a leader that pauses for ${pauseMs} ms can no longer serve`, async () => {
+  for (const [pauseMs, doesDie] of [
+    [3000, false],
+    [60_000, false],
+    [4000, true],
+  ] as const)
+    it(`starts session timeouts after syncLimit if a leader ${doesDie ? "dies" : "resumes"} after ${pauseMs} ms`, async () => {
       const { ensemble, leader, findSuccessor } = await setUp();
       const [sessionId, timeoutMs] = [77n, 4000];
       const body = CreateSessionRequest.encode({ timeOut: timeoutMs });
       leader.core?.leaderWrites?.propose(OpCode.createSession, sessionId, body, null);
       await ensemble.advance(1000);
       leader.pausedUntilMs = ensemble.time.nowMs + pauseMs;
-      await ensemble.advance(Math.min(pauseMs, syncLimitMs) + timeoutMs - 600);
+      if (doesDie) ensemble.time.schedule(pauseMs - 1, () => leader.kill(false));
+      await ensemble.advance(syncLimitMs + timeoutMs - 600);
       expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(true);
       await ensemble.advance(3500);
-      expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(false);
-    });
-
-  for (const pauseMs of [1900, 4000])
-    it(`starts session timeouts when a leader dies after a pause of ${pauseMs} ms`, async () => {
-      const { ensemble, leader, findSuccessor } = await setUp();
-      const [sessionId, timeoutMs] = [77n, 4000];
-      const body = CreateSessionRequest.encode({ timeOut: timeoutMs });
-      leader.core?.leaderWrites?.propose(OpCode.createSession, sessionId, body, null);
-      await ensemble.advance(1000);
-      leader.pausedUntilMs = ensemble.time.nowMs + syncLimitMs;
-      await ensemble.advance(pauseMs);
-      leader.kill(false);
-      await ensemble.advance(timeoutMs - 100);
-      expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(true);
-      await ensemble.advance(2600);
       expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(false);
     });
 });

@@ -209,11 +209,17 @@ export function buildEnsembleConfig(
 
 /** A shorter timeout would cause constant elections, and is probably meant as seconds or ticks. */
 const minLeaderTimeoutMs = 100;
+/** Without the grace period, the lease of a 10 s session would not outlast a longer timeout. */
+const leaderTimeoutWithoutGraceMs = 1800;
 
 function readLeaderTimeoutMs(settings: Settings): number {
   const name = "zabra.leaderTimeoutMs";
   // An election ends all local sessions, which would survive a pause of the leader.
   if (settings.find(name) === undefined && settings.getBoolean("localSessionsEnabled")) return 0;
+  if (settings.find(name) === undefined && !settings.getBoolean("zabra.protectSessions")) {
+    settings.recordEffective(name, String(leaderTimeoutWithoutGraceMs));
+    return leaderTimeoutWithoutGraceMs;
+  }
   const timeoutMs = settings.getInt(name);
   if (timeoutMs === 0 || timeoutMs >= minLeaderTimeoutMs) return timeoutMs;
   return settings.replaceInvalidValue(name, 0, `must be 0, or at least ${minLeaderTimeoutMs} milliseconds`);

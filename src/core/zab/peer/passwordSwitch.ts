@@ -23,7 +23,7 @@ export class PasswordSwitch {
   readonly #versionBySid = new Map<bigint, number | null>();
   /** The servers that run ZooKeeper or 0.3.0, or that have neither data nor secret passwords. */
   readonly #outdatedSids = new Set<bigint>();
-  #switchedOffMs = -Infinity;
+  #switchedOffMs: number;
 
   constructor(
     data: Pick<PeerData, "sessionPasswords" | "timeouts">,
@@ -32,6 +32,8 @@ export class PasswordSwitch {
     clock: Clock,
   ) {
     this.#clock = clock;
+    // The time of the last switch is not stored, so it may have been just before this process started.
+    this.#switchedOffMs = (data.sessionPasswords?.secret?.version ?? 0) > 0 ? clock.monotonicMs : -Infinity;
     this.#data = data;
     this.#config = config;
     this.#io = io;
@@ -74,8 +76,7 @@ export class PasswordSwitch {
       this.#io.report(
         "warn",
         `waiting ${Math.ceil(delayMs)} ms before joining server ${leaderSid}, which runs ZooKeeper or an earlier ` +
-          "release and could expire sessions that still hold locks. To avoid this wait, set " +
-          "zabra.protectSessions=false before you downgrade or add such a server",
+          "release, so that it expires no session that still holds a lock",
       );
     return delayMs;
   }

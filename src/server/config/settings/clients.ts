@@ -104,7 +104,8 @@ export const sessionSettings = {
     addedIn: "Zabra",
     description:
       "Gives new sessions passwords that cannot be computed from their IDs, once every member can verify " +
-      "them. `false` on any member returns the ensemble to ZooKeeper's passwords, as a rollback requires. " +
+      "them. `false` on any member returns the ensemble to ZooKeeper's passwords, as a rollback requires, " +
+      "and ends the [grace period](../design/ensemble.md#grace-period) of short sessions. " +
       "See [Session passwords](../securing.md#session-passwords).",
   },
   localSessionsEnabled: {

@@ -184,7 +184,7 @@ export const electionSettings = {
       "How long a Zabra leader may be [silent](../design/ensemble.md#silent-leaders) before a quorum of " +
       "its followers replaces it. At least `100`, or `0` to wait for `syncLimit` as ZooKeeper does. Test " +
       "servers default to `0`. So do servers with `localSessionsEnabled`, because an election ends local " +
-      "sessions.",
+      "sessions. With `zabra.protectSessions=false`, the default is `1800`.",
   },
   "zabra.keepConnections": {
     kind: "prop",

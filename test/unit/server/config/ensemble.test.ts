@@ -37,9 +37,10 @@ describe("ensemble-only settings", () => {
       "zabra.leaderTimeoutMs=0",
       "localSessionsEnabled=true",
       "localSessionsEnabled=true\nzabra.leaderTimeoutMs=900",
+      "zabra.protectSessions=false",
     ];
     expect(texts.map((text) => load(3, text).config.ensemble?.leaderTimeoutMs)).to.deep.equal([
-      3500, 0, 0, 900,
+      3500, 0, 0, 900, 1800,
     ]);
   });
 

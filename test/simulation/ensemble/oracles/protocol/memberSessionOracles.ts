@@ -6,6 +6,7 @@ import type { LearnerHandler } from "../../../../../src/core/zab/leader/learnerH
 import type { QuorumPeer } from "../../../../../src/core/zab/peer/quorumPeer.ts";
 import { AdmissionOracle } from "./admissionOracle.ts";
 import { ExpiryOracle } from "./expiryOracle.ts";
+import { GraceOracle } from "./graceOracle.ts";
 import { checkRejectedLeases, LeaseGrantOracle } from "./leaseGrantOracle.ts";
 import type { Member } from "./member.ts";
 import { QuorumResponses } from "./quorumResponses.ts";
@@ -21,6 +22,7 @@ interface LeaderOracles {
   readonly responses: QuorumResponses;
   readonly grants: LeaseGrantOracle;
   readonly admission: AdmissionOracle;
+  readonly grace: GraceOracle;
 }
 
 /** Connects the session oracles of each role to one process of the current release. */
@@ -50,7 +52,12 @@ export class MemberSessionOracles {
     if (server.role.kind !== "leader") return;
     const responses = new QuorumResponses(member);
     const grants = new LeaseGrantOracle(member, server, responses);
-    this.#leader = { responses, grants, admission: new AdmissionOracle(member, server) };
+    this.#leader = {
+      responses,
+      grants,
+      admission: new AdmissionOracle(member, server),
+      grace: new GraceOracle(member, server),
+    };
     checkResumeDecisions(member, server, responses);
   }
 
@@ -84,9 +91,11 @@ export class MemberSessionOracles {
     };
   }
 
-  #onLearnerPacket(handler: LearnerHandler, { type, data }: QuorumPacket): void {
+  #onLearnerPacket(handler: LearnerHandler, packet: QuorumPacket): void {
+    const { type, data } = packet;
     const leader = this.#leader;
     if (leader === null) return void (this.#hasObserverLeases ||= type === PacketType.LEASE);
+    if ((data?.length ?? 0) % touchBytes === 0) leader.grace.onLearnerPacket(handler, packet);
     if (type === PacketType.PING || type === PacketType.ACK) return leader.responses.onResponse(handler.sid);
     if (type === PacketType.LEASE && data !== null && data.length % touchBytes === 0) {
       const { socket } = handler.transport as { readonly socket: object };

@@ -232,6 +232,13 @@ describe("SessionPasswords", () => {
       expect(messages.filter((message) => message.includes("before joining"))).to.have.length(2);
     });
 
+    it("counts from its start if the switch went off before that", () => {
+      const { passwordSwitch, clock } = createMember(2);
+      clock.monotonicMs = 2000;
+      passwordSwitch.onNotification(2n, {}, true);
+      expect(passwordSwitch.getJoinDelayMs(2n, 9000)).to.equal(7000);
+    });
+
     it("does not wait if secret passwords have stayed off, whatever else has changed", () => {
       const { passwordSwitch } = createMember(0);
       passwordSwitch.adopt({ version: 2, key });
