@@ -65,6 +65,8 @@ set -a
 export ZABRA_SCRIPT_DIR="$ZOOBINDIR"
 # The server verifies that the files have not overwritten a security option.
 export ZABRA_INHERITED_FLAGS="${SERVER_JVMFLAGS:-} ${JVMFLAGS:-}"
+# The server verifies the files without the variables that they set, such as an include guard.
+export ZABRA_INHERITED_NAMES="${ZABRA_INHERITED_NAMES:-$(command -p env | command -p cut -d= -f1)}"
 # ZooKeeper's scripts define these variables for the files.
 # shellcheck disable=SC2034
 ZOOBIN=$ZOOBINDIR ZOOKEEPER_PREFIX=$ZOOBINDIR/..

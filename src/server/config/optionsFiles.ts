@@ -16,7 +16,15 @@ import { isRequiredOption } from "./securityValues.ts";
 import { ConfigNotices, type Environment, type Settings } from "./settingsStore.ts";
 import { findSettingSpec, isServerProperty } from "./settingsTable.ts";
 import { findShellUser, runShellFiles, type ShellFile, type ShellResult } from "./shellEvaluation.ts";
-import { checkShellFailures, isClientVariable, readCode, type ShellRun } from "./shellFailures.ts";
+import {
+  checkShellFailures,
+  isClientVariable,
+  isReferenced,
+  listAssignments,
+  omitCommandTexts,
+  readAllCode,
+  type ShellRun,
+} from "./shellFailures.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
 
 /** Files next to zoo.cfg that zkEnv.sh sources, in this order. */
@@ -199,11 +207,33 @@ function runDirectory(
     ZOO_LOG_DIR: join(callerDirectory === undefined ? prefix : dirname(callerDirectory), "logs"),
   };
   files = files.map((file) => (basename(file.path) === "java.env" ? { ...file, defaults } : file));
-  const results = runShellFiles(files, { env: shellEnv, args, user });
+  const run = (env: Environment): ShellResult[] => runShellFiles(files, { env, args, user });
+  const results = run(isSourced ? omitOwnVariables(shellEnv, optionVariables, run) : shellEnv);
   const userName =
     user === undefined ? "the server's user" : `the owner (uid ${user.uid}), as whom the file runs,`;
   const values = { ...shellEnv, ...Object.fromEntries(results.flatMap(({ variables }) => [...variables])) };
   return { results, values, optionVariables, userName, isApplied };
+}
+
+/**
+ * Removes the variables that the files set when a script sourced them, because an include guard would skip
+ * the verification. A run without any of the script's variables shows which ones come from the files.
+ */
+function omitOwnVariables(
+  env: Environment,
+  optionVariables: readonly string[],
+  run: (env: Environment) => ShellResult[],
+): Environment {
+  const inheritedNames = env["ZABRA_INHERITED_NAMES"]?.split("\n");
+  if (inheritedNames === undefined) return env;
+  const isInherited = (name: string): boolean =>
+    inheritedNames.includes(name) ||
+    optionVariables.includes(name) ||
+    /^ZOO(CFG|CFGDIR|BIN|BINDIR|KEEPER_PREFIX|_LOG_DIR)$/.test(name);
+  const filter = (keep: (name: string) => boolean): Environment =>
+    Object.fromEntries(Object.entries(env).filter(([name]) => keep(name)));
+  const results = run(filter(isInherited));
+  return filter((name) => isInherited(name) || !results.some(({ variables }) => variables.has(name)));
 }
 
 /** Returns the users, except root and the current user, who control what the files run. */
@@ -289,24 +319,33 @@ function findOptionOrigin(results: readonly ShellResult[], arg: string): string 
 
 /**
  * Returns the error for a security option that the files set but the server did not receive, or null. A
- * variable that the files refer to may be applied only under a condition, so it is not reported.
+ * variable that is used for a client, or by code that did not run, is not reported.
  */
 function findLostOption(
   results: readonly ShellResult[],
   optionVariables: readonly string[],
   settings: Settings,
 ): ZabraError | null {
-  const variables = results.flatMap((result) => [...result.variables]);
-  const paths = results.flatMap(({ commands }) => commands.map(({ file }) => file));
-  const isReferenced = (name: string): boolean =>
-    [...new Set(paths)].some((path) => new RegExp(`\\$\\{?${name}\\b`).test(readCode(path)));
-  for (const [name, value] of variables) {
+  // The trace includes overwritten values and subshells. Only Bash has one, and it omits `${name:=value}`.
+  const finalValues = results.flatMap(({ variables }) =>
+    [...variables].map(([name, value]) => ({ name, value, origin: undefined })),
+  );
+  const commands = results.flatMap((result) => result.commands);
+  const isUsedElsewhere = (name: string): boolean => {
+    const ownAssignment = new RegExp(String.raw`\b${name}\+?=(?:"[^"]*"|'[^']*'|[^\s;"'])*`, "g");
+    const code = omitCommandTexts(
+      readAllCode(commands.map(({ file }) => file)),
+      commands.filter(({ text }) => !isClientVariable(text)),
+    );
+    return isReferenced(name, code.replace(ownAssignment, ""));
+  };
+  for (const { name, value, origin } of [...listAssignments(results), ...finalValues]) {
     const isRead = optionVariables.includes(name);
     const arg = splitShellArgs(value).find((candidate) => isMissingSecurityOption(candidate, settings));
-    if (arg === undefined || isClientVariable(name) || (!isRead && isReferenced(name))) continue;
+    if (arg === undefined || isClientVariable(name) || (!isRead && isUsedElsewhere(name))) continue;
     return new ZabraError(
-      `${findOptionOrigin(results, arg) ?? findAssignmentIn(results, name)}: the server would start without ` +
-        `${arg.split("=")[0]}, because ${isRead ? `${name} is overwritten, or is not set for every way of starting` : `it does not read ${name}`}`,
+      `${origin ?? findOptionOrigin(results, arg) ?? findAssignmentIn(results, name)}: the server would start without ` +
+        `${arg.split("=")[0]}, because ${isRead ? `${name} is overwritten, set in a subshell, or not set for every way of starting` : `it does not read ${name}`}`,
       isRead
         ? `assign the variable only as ${name}="$${name} ...", for both start and start-foreground, ` +
             "and name its directory with zkServer.sh --config"

@@ -45,8 +45,19 @@ export interface ShellCommand {
   readonly hasFailed: boolean;
   /** The files that the command executed in a child process. Requires Bash 4.1 or later. */
   readonly scripts: readonly string[];
+  /** The assignments from this command up to the next one. Requires Bash 4.1 or later. */
+  readonly assignments: readonly ShellAssignment[];
   /** An argument that is an unreadable file or a dangling link. Requires Bash 4.1 or later. */
   readonly unreadableFile: string | undefined;
+}
+
+/** An assignment that the shell ran, also in a subshell or a pipeline. */
+export interface ShellAssignment {
+  readonly origin: string;
+  readonly name: string;
+  /** The expanded value. May contain secrets. */
+  readonly value: string;
+  readonly isArray: boolean;
 }
 
 export interface ShellResult {
@@ -61,17 +72,9 @@ export interface ShellResult {
 const nobodyGid = 65534;
 const timeoutMs = 30_000;
 const maxOutputBytes = 64 * bytesPerMebibyte;
-const convertedPath = "/dev/fd/8";
-/**
- * Bash runs this before each command. A file's `set -x` would make every command look like a failure. The
- * errors of a command substitution count for the command that contains it.
- */
-const debugTrap =
-  '{ set +xv; } 2>/dev/null; [ "$BASH_SUBSHELL" != 0 ] || ' +
-  'zabra_record command "${BASH_SOURCE-}" "$LINENO" "$PWD" "$BASH_COMMAND"; [ -z "${BASH_XTRACEFD-}" ] || set -x';
-/** Adds the failing file to the last record. The redirections discard this trap's own records. */
-const errorTrap =
-  '{ [ "$BASH_SUBSHELL" != 0 ] || printf "\\0%s\\0" "${BASH_SOURCE-}" >&5; } 5>&7 7>/dev/null 6>/dev/null';
+const CONVERTED_PATH = /^\/dev\/fd\/4?8$/;
+/** Starts each entry of the trace with the file and the line, between control characters. */
+const tracePrompt = "+\x1e${BASH_SOURCE-}\x1e${LINENO-}\x1e";
 /** Reads paths and prints those that cannot be read, unless they are known not to exist. */
 const printUnreadablePaths = `while IFS= read -r path; do
   p=$path; case $p in /*) ;; *) p=$PWD/$p ;; esac
@@ -104,8 +107,6 @@ export function runShellFiles(
   const marker = randomUUID();
   const options = {
     ...user,
-    // The script is not an argument, because other users can read arguments.
-    input: buildScript(files, marker),
     // The callers recognize the shell's error messages only in English.
     env: { ...env, LC_ALL: "C" },
     timeout: timeoutMs,
@@ -115,8 +116,11 @@ export function runShellFiles(
     detached: process.platform !== "win32",
   };
   for (const shell of ["bash", "/bin/bash", "/bin/sh"]) {
-    const args = [...(shell.endsWith("bash") ? ["--norc"] : []), "-c", 'eval "$(command -p cat)"'];
-    const { error, stdout, stderr } = spawnSync(shell, [...args, ...scriptArgs], options);
+    const isBash = shell.endsWith("bash");
+    const args = [...(isBash ? ["--norc"] : []), "-c", 'eval "$(command -p cat)"'];
+    // The script is not an argument, because other users can read arguments.
+    const input = buildScript(files, marker, isBash);
+    const { error, stdout, stderr } = spawnSync(shell, [...args, ...scriptArgs], { ...options, input });
     if (stderr) {
       const traces = stdout.toString().split(marker).slice(1).map(parseTrace);
       return parseOutput(stderr.toString(), files, marker, traces, findUnreadableFiles(traces, user));
@@ -133,19 +137,40 @@ export function runShellFiles(
   );
 }
 
-/** The expanded words of a command, and of the commands in its substitutions. */
-type Trace = readonly (readonly string[])[];
+/** The expanded commands from one record up to the next, including those in subshells. */
+type Trace = readonly { readonly source: string; readonly line: string; readonly text: string }[];
 
 function parseTrace(text: string): Trace {
-  return text
-    .split("\n")
-    .filter((line) => /^\++ (?!set |echo |printf |export )/.test(line))
-    .map((line) => splitShellArgs(line).slice(1));
+  const fields = text.replaceAll(/^\++(?=\p{Cc})/gmu, "").split("\x1e");
+  return fields.flatMap((source, index) =>
+    index % 3 === 1 ? [{ source, line: fields[index + 1], text: fields[index + 2] ?? "" }] : [],
+  );
+}
+
+/** Returns the words of the commands that can name a file. */
+function listCommands(trace: Trace): string[][] {
+  return trace
+    .filter(({ text }) => !/^(set|echo|printf|export) /.test(text))
+    .map(({ text }) => splitShellArgs(text));
+}
+
+function findAssignments(trace: Trace, resolveSource: (source: string) => string): ShellAssignment[] {
+  return trace.flatMap(({ source, line, text }) => {
+    const origin = `${resolveSource(source)} line ${line}`;
+    const isDeclaration = /^(declare|typeset|local) /.test(text);
+    return (isDeclaration ? splitShellArgs(text) : [text]).flatMap((word) => {
+      const [, name, rest = ""] = /^(\w+)\+?=(.*)/s.exec(word) ?? [];
+      if (name === undefined) return [];
+      const value = isDeclaration ? rest : splitShellArgs(rest).join(" ");
+      const isArray = rest.startsWith("(");
+      return [{ origin, name, value: isArray ? value.slice(1, -1) : value, isArray }];
+    });
+  });
 }
 
 /** Returns the programs that a trace names by path, and the scripts that it passes to a shell. */
 function findScripts(trace: Trace, directory: string): string[] {
-  return trace.flatMap(([program = "", ...args]) => {
+  return listCommands(trace).flatMap(([program = "", ...args]) => {
     const isShell = /(^|\/)(ba|da)?sh$/.test(program);
     const paths = isShell ? args : /^[^=]*\//.test(program) ? [program] : [];
     return paths.map((path) => resolve(directory, path));
@@ -158,7 +183,9 @@ function findScripts(trace: Trace, directory: string): string[] {
  */
 function findUnreadableFiles(traces: readonly Trace[], user: ShellUser | undefined): (string | undefined)[] {
   const pathsByTrace = traces.map((trace) =>
-    trace.flatMap((words) => words.slice(1)).filter((arg) => /^[^-][^=]*$/.test(arg)),
+    listCommands(trace)
+      .flatMap((words) => words.slice(1))
+      .filter((arg) => /^[^-][^=]*$/.test(arg)),
   );
   const paths = new Set(pathsByTrace.flat().filter((arg) => /[./]/.test(arg)));
   if (paths.size === 0 || process.platform === "win32") return [];
@@ -177,9 +204,22 @@ function findUnreadableFiles(traces: readonly Trace[], user: ShellUser | undefin
  * A record is the marker, then fields that end with NUL. Standard output has one marker for each record,
  * followed by the trace of the expanded command.
  */
-function buildScript(files: readonly ShellFile[], marker: string): string {
-  const sourceText = (text: string): string => `. ${convertedPath} 8<<'${marker}'\n${text}\n${marker}`;
-  const sourceCommands = files.map(({ path, convertedText, fallbackText }) => {
+function buildScript(files: readonly ShellFile[], marker: string, isBash: boolean): string {
+  // Files use the descriptors up to 9 themselves, but sh has no others.
+  const [errorFd, traceFd, recordFd, textFd] = [5, 6, 7, 8].map((fd) => (isBash ? 40 + fd : fd));
+  const discardRecords = `${recordFd}>/dev/null ${traceFd}>/dev/null`;
+  // Bash runs this before each command. A file's `set -x` would make every command look like a failure. The
+  // errors of a command substitution count for the command that contains it.
+  const debugTrap =
+    '{ set +xv; } 2>/dev/null; [ "$BASH_SUBSHELL" != 0 ] || ' +
+    'zabra_record command "${BASH_SOURCE-}" "$LINENO" "$PWD" "$BASH_COMMAND"; [ -z "${BASH_XTRACEFD-}" ] || set -x';
+  // Adds the failing file to the last record.
+  const errorTrap = `{ [ "$BASH_SUBSHELL" != 0 ] || printf "\\0%s\\0" "\${BASH_SOURCE-}" >&${errorFd}; } ${errorFd}>&${recordFd} ${discardRecords}`;
+  const sourceCommands = files.map(({ path, convertedText, fallbackText }, index) => {
+    // BASH_SOURCE cannot be assigned, and would name the descriptor instead of the file.
+    const sourceText = (text: string): string =>
+      `zabra_source${index}=${quoteShellArg(path)}; . /dev/fd/${textFd} ${textFd}<<'${marker}'\n` +
+      `${text.replaceAll(/(?<=\$\{?)BASH_SOURCE\b/g, `zabra_source${index}`)}\n${marker}`;
     if (convertedText !== null) return sourceText(convertedText);
     const quotedPath = quoteShellArg(path);
     return fallbackText === undefined
@@ -190,9 +230,9 @@ function buildScript(files: readonly ShellFile[], marker: string): string {
   const stopTracing = 'set +euv; [ -z "$BASH_VERSION" ] || trap - DEBUG ERR; set +x';
   const stopJobs = 'trap "" TERM; kill -TERM -$$ 2>/dev/null';
   return [
-    "exec 7>&2 6>&1 >/dev/null </dev/null",
-    "case $BASH_VERSION in '' | [23].* | 4.0*) ;; *) BASH_XTRACEFD=6 PS4='+ ' ;; esac",
-    `zabra_record() { printf '%s\\0' ${marker} "$@" >&7; echo ${marker} >&6; }`,
+    `exec ${recordFd}>&2 ${traceFd}>&1 >/dev/null </dev/null`,
+    `case $BASH_VERSION in '' | [23].* | 4.0*) ;; *) BASH_XTRACEFD=${traceFd} PS4='${tracePrompt}' ;; esac`,
+    `zabra_record() { printf '%s\\0' ${marker} "$@" >&${recordFd}; echo ${marker} >&${traceFd}; }`,
     // Words of `set` that only look like names are harmless, because unset variables are skipped.
     `${printVariables}() (`,
     "  set -f; unset IFS",
@@ -205,7 +245,7 @@ function buildScript(files: readonly ShellFile[], marker: string): string {
     '  zabra_record "$1"',
     ")",
     // In the EXIT trap, the DEBUG trap would report the last command again, with a wrong line.
-    `trap '{ ${stopTracing}; } 7>/dev/null 6>/dev/null; ${printVariables} exit; ${stopJobs}' EXIT`,
+    `trap '{ ${stopTracing}; } ${discardRecords}; ${printVariables} exit; ${stopJobs}' EXIT`,
     `${printVariables} end`,
     ...sourceCommands.flatMap((command, index) => [
       ...Object.entries(files[index].defaults ?? {}).map(
@@ -238,9 +278,16 @@ function parseOutput(
     else if (kind === "command") {
       const [source, line, directory = "", text = "", ...output] = fields;
       const stderr = output.filter((_, field) => field % 2 === 0).join("");
-      if (source === "") commands.push(createFileCommand(path, stderr));
+      const resolveSource = (name: string): string =>
+        CONVERTED_PATH.test(name) ? path : resolve(directory, name);
+      const trace = traces.at(index) ?? [];
+      const assignments = findAssignments(
+        trace.filter((entry) => entry.source !== ""),
+        resolveSource,
+      );
+      if (source === "") commands.push({ ...createFileCommand(path, stderr), assignments });
       else {
-        const file = source === convertedPath ? path : resolve(directory, source);
+        const file = resolveSource(source);
         commands.push({
           file,
           origin: `${file} line ${findErrorLine(stderr, source) ?? line}`,
@@ -248,7 +295,8 @@ function parseOutput(
           stderr,
           // The last status of a sourced file is also the status of the command that sourced it.
           hasFailed: output[1] === source,
-          scripts: findScripts(traces.at(index) ?? [], directory),
+          scripts: findScripts(trace, directory),
+          assignments,
           unreadableFile: unreadableFiles.at(index),
         });
       }
@@ -272,7 +320,16 @@ function parseOutput(
 function createFileCommand(file: string, stderr: string): ShellCommand {
   const line = findErrorLine(stderr, "");
   const origin = line === undefined ? file : `${file} line ${line}`;
-  return { file, origin, text: "", stderr, hasFailed: false, scripts: [], unreadableFile: undefined };
+  return {
+    file,
+    origin,
+    text: "",
+    stderr,
+    hasFailed: false,
+    scripts: [],
+    assignments: [],
+    unreadableFile: undefined,
+  };
 }
 
 /** Returns the line that the shell's message names. A syntax error is recorded with the previous command. */

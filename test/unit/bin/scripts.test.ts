@@ -191,6 +191,19 @@ describe("the ZooKeeper-compatible scripts", function () {
       expect(runScript("zkServer.sh start-foreground").stdout).to.include(saslOption);
     });
 
+    it("let the server verify a java.env that has an include guard", () => {
+      writeFakeProgram(`exec "${process.execPath}" "${programPath}" --check-config "$1"`);
+      writeTextFile("conf/environment", "EXTRA=$ZOOCFGDIR/extra");
+      writeTextFile("conf/java.env", '[ -n "$LOADED" ] && return\nLOADED=1\n. "$EXTRA"');
+      const { code, stderr } = runScript("zkServer.sh start-foreground");
+      expect(code).to.equal(2);
+      expect(stderr).to.include("HOME/conf/java.env line 3: this command failed");
+      writeTextFile("conf/extra", "A=1");
+      writeTextFile("conf/zoo.cfg", `dataDir=${join(dir, "data")}\nclientPort=2181`);
+      const result = runScript("zkServer.sh start-foreground");
+      expect(result.code, result.stderr).to.equal(0);
+    });
+
     it("let the server reject a java.env that overwrites a security option from the environment", () => {
       writeFakeProgram(`exec "${process.execPath}" "${programPath}" --check-config "$1"`);
       writeTextFile("conf/java.env", "\nJVMFLAGS=-Xmx1g");

@@ -75,11 +75,23 @@ describe("the security configuration", function () {
       "from a script's output": `JVMFLAGS=$(sh -c '. "$0"; echo $SERVER_JVMFLAGS' "$ZOOCFGDIR/extra")`,
       "in a file of Ambari": `export JAVA_HOME=/usr/jdk64/missing\nexport JAVA=$JAVA_HOME/bin/java\nexport SERVER_JVMFLAGS=-Xmx1024m\nexport CLASSPATH=$CLASSPATH:/usr/share/zookeeper/*\nexport ${assignment}\nexport CLIENT_JVMFLAGS="$CLIENT_JVMFLAGS -Djava.security.auth.login.config=/a"`,
       "next to a failed host name": `JVMFLAGS="-Djava.rmi.server.hostname=$(missing-command -f) ${option}"`,
-      "after a failed variable for an ignored option": `H=$(cat /missing)\nJVMFLAGS="-Xloggc:$H.log ${option}"`,
+      "after a failed variable for an ignored option": `H=$(missing-command)\nJVMFLAGS="-Xloggc:$H.log ${option}"`,
       "next to client options": `CLIENT_JVMFLAGS=-Dzookeeper.ssl.keyStore.location=/a\n${assignment}`,
       "with shell options and output": `set -eux\n${assignment}\necho "$SERVER_JVMFLAGS" >&2\nset +a`,
       "after a background job": `sleep 600 &\n${assignment}`,
       "with CRLF and a byte order mark": `\ufeffif true; then\r\n${assignment}\r\nfi\r\n`,
+      "next to a file with a Latin-1 comment": Buffer.from(
+        '# f\xfcr\nD=$(dirname "${BASH_SOURCE[0]}")\n[ -f "$D/extra" ] && . "$D/extra"',
+        "latin1",
+      ),
+      "next to a file with CRLF": '. "${BASH_SOURCE%/*}/extra"\r\n',
+      "after a failure and before a comment": `J=$(missing-command)\n${assignment} # was -Dzookeeper.skipACL=yes`,
+      "after a failure and an unrelated condition": `export J=$(missing-command)\nK=$J/bin\nif [ "$A" ]; then JVMFLAGS=-Djute.maxbuffer=1; fi\n${assignment}`,
+      "after a missing program": `V=$(/missing/java -version)\n${assignment}`,
+      "after the file opens descriptors": `exec 5>/dev/null 6>&5 7>&5 8>&5 9>&5\n${assignment}`,
+      "next to shared client options": `B=-Dzookeeper.ssl.keyStore.location=/a\nCLIENT_JVMFLAGS="$B"\n${assignment}`,
+      "from an array": `A=(-Xmx1g ${option})\nJVMFLAGS="\${A[*]}"`,
+      "after an overwritten tuning option": `JVMFLAGS=-Dzookeeper.snapCount=5000\nJVMFLAGS=${option}`,
       "in UTF-16": Buffer.from(`\ufeff${assignment}\r\n`, "utf16le"),
     };
     for (const [name, text] of Object.entries(appliedCases))
@@ -130,6 +142,21 @@ describe("the security configuration", function () {
       "a missing -D": `JVMFLAGS=${password.slice(2)}`,
       "a password from a missing file": 'A=$(cat /missing)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
       "a variable that nothing reads": `JAVA_OPTS=${password}`,
+      "a variable that only extends itself": `export JAVA_OPTS="$JAVA_OPTS ${password}"`,
+      "a misspelled variable that extends itself": `SERVER_JVM_FLAGS="$SERVER_JVM_FLAGS ${option}"`,
+      "a missing file in another variable": 'A="-Xmx1g $(cat /missing)"\nJVMFLAGS="$A"',
+      "a missing file in a redirection": 'A="-Xmx1g $(</missing)"\nJVMFLAGS="$A"',
+      "a missing command behind two variables": 'A=$(missing-command)\nB="-Xmx1g $A"\nJVMFLAGS="$B"',
+      "a missing command next to a variable": 'A=$(missing-command)\nJVMFLAGS="${JVMFLAGS}${A}"',
+      "a failed variable for a tuning condition":
+        'H=$(missing-command)\nI=$H\n[ "$I" != a ] || JVMFLAGS=-Djute.maxbuffer=1',
+      "an overwritten option": `${assignment}\nSERVER_JVMFLAGS=-Xmx1g`,
+      "an overwritten helper variable": `B=${option}\nB=-Xmx1g\nJVMFLAGS=$B`,
+      "a variable that is only tested": `[ -n "$JAVA_OPTS" ] || JAVA_OPTS=${option}`,
+      "an overwritten export": `export JVMFLAGS="-Xmx1g\t${password}"\nJVMFLAGS=-Xmx1g`,
+      "an array of options": `SERVER_JVMFLAGS=(-Xmx1g ${password})`,
+      "an option in a pipeline": `echo ${password} | while read -r o; do JVMFLAGS="$JVMFLAGS $o"; done\nJVMFLAGS="$JVMFLAGS -Xmx1g"`,
+      "a tuning option in a subshell": "(JVMFLAGS=-Dzookeeper.snapCount=5000)",
       "an invalid value": 'JVMFLAGS="-Dzookeeper.audit.enable=yes"\nJVMFLAGS="$JVMFLAGS -Xmx1g"',
     };
     for (const [name, text] of Object.entries(rejectedCases))
@@ -266,6 +293,12 @@ describe("the security configuration", function () {
     it("is applied with zkServer.sh despite a byte order mark", () => {
       write("java.env", `\ufeff${assignment}`);
       expect(load({ env: { ZABRA_ENV_FILES: dir } }).config.audit.enabled).to.equal(true);
+    });
+
+    it("prevents startup if a file is sourced in a subshell", () => {
+      const path = write("extra", assignment);
+      write("java.env", `( . ${path} )`);
+      expect(getError()).to.include(`${path} line 1:`);
     });
 
     it("names the line in a sourced file", () => {

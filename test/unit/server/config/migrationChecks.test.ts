@@ -197,7 +197,7 @@ describe("migration checks", () => {
       it(`is detected if the script loads it with ${JSON.stringify(line)}`, () => {
         writeTextFile("conf/extra", authOption);
         writeTextFile("conf/nested", ". $ZOOCFGDIR/nested\n. $ZOOCFGDIR/extra");
-        writeTextFile("conf/java.env", `ZK_AUTH="${authOption}"\nZK_AUTH="$ZK_AUTH -Da"`);
+        writeTextFile("conf/java.env", `ZK_AUTH="${authOption}"\n[ -z "$DEBUG" ] || echo "$ZK_AUTH"`);
         writeTextFile("bin-apache/zkServer.sh", line);
         expect(checkScripts).to.throw(missingOptionPattern);
         expect(checkScripts("enforce.auth.enabled=false")).to.equal("");
