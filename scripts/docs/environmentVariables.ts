@@ -411,6 +411,11 @@ export const variableGroups: readonly VariableGroup[] = [
       ],
       ["ZABRA_INHERITED_FLAGS", "none", "`SERVER_JVMFLAGS` and `JVMFLAGS` before a script read those files."],
       [
+        "ZABRA_INHERITED_NAMES",
+        "none",
+        "Names of the variables that were set before a script read those files.",
+      ],
+      [
         "ZABRA_SCRIPT_DIR",
         "`../bin` relative to `zoo.cfg`",
         "Directory in which the server checks ZooKeeper's scripts for options that would be lost.",
