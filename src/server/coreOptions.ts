@@ -5,7 +5,7 @@ import { SaslNegotiation, type SaslOptions } from "../core/auth/sasl/negotiation
 import type { AuthSettings, RegisteredProvider } from "../core/auth/settings.ts";
 import { computeOutstandingLimitShare } from "../core/requests/limits/outstandingAndLargeRequests.ts";
 import type { ServerOptions } from "../core/requests/serverOptions.ts";
-import { maxGraceMs } from "../core/requests/sessions/sessionExpiry.ts";
+import { maxGraceMs } from "../core/requests/clients/sessionExpiry.ts";
 import { SessionPasswords } from "../core/requests/sessions/sessionPasswords.ts";
 import { nodeHashFunctions } from "../node/hashFunctions.ts";
 import { findCharset, getLegacyCharsets } from "../node/jvmCharsets.ts";

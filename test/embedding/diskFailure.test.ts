@@ -176,14 +176,19 @@ describe("an embedded server with a failing disk", () => {
     const server = await start({ dataDir });
     const client = await openSession(server);
     const stubs = new BuiltinStubs();
-    const syncStartedPromise = new Promise<() => void>((resolve) => {
-      stubSyncs(stubs, (_, fail) => resolve(() => fail(new Error("EIO: i/o error"))));
+    let failSyncs = (): void => undefined;
+    const failure = new Promise<void>((resolve) => (failSyncs = resolve));
+    const syncStartedPromise = new Promise<void>((resolve) => {
+      stubSyncs(stubs, (_, fail) => {
+        void failure.then(() => fail(new Error("EIO: i/o error")));
+        resolve();
+      });
     });
     try {
       client.send(1, createOpCode, encodeCreate("/lost"));
-      const failSync = await syncStartedPromise;
+      await syncStartedPromise;
       const stopPromise = server.stop();
-      failSync();
+      failSyncs();
       await stopPromise;
     } finally {
       stubs.restore();

@@ -10,7 +10,7 @@ import { RejectionLog } from "./limits/connectionLimits.ts";
 import { MemoryAdmission } from "./limits/lowMemory.ts";
 import { RequestThrottleQueue } from "./limits/requestThrottle.ts";
 import { ServerState } from "./serverState.ts";
-import { SessionExpiry } from "./sessions/sessionExpiry.ts";
+import { SessionExpiry } from "./clients/sessionExpiry.ts";
 import { RequestRecorder } from "./telemetry/requestAndCommitMetrics.ts";
 import { Prep } from "./writes/prep.ts";
 import { SequenceLimit } from "./writes/sequenceLimit.ts";

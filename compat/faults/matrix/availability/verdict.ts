@@ -90,7 +90,7 @@ interface Exemption {
 const exemptions: readonly Exemption[] = [
   // A ZooKeeper leader resumes sessions without a quorum, while its other connections are in TCP backoff.
   { faults: /^networkOutage[1-3]s$/, doubledMetrics: /^read outage$/ },
-  // After a longer outage, that backoff can also double the wait for writes, which short sessions do not survive.
+  // After a longer outage, that backoff can also double the wait for writes, and end short sessions.
   { faults: /^networkOutage/, sessions: /-(4|6)s-/, doubledMetrics: / outage$/ },
   // The write blocks each member's only thread, so no client can reconnect.
   { faults: /^large.*100m$/, sessions: /^curator-(4|6)s-/, doubledMetrics: / outage$/ },

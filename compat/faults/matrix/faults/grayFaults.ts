@@ -61,7 +61,7 @@ function createSlowLinks(selectTargets: SelectTargets, roundTripMs: number, loss
   };
 }
 
-/** Keeps up to 40 writes of 100 KB in flight until `shouldStop`, and returns the median time that one took. */
+/** Keeps up to 40 writes of 100 KB in flight until `shouldStop`, and returns their median duration. */
 async function importData({ port }: Machine, shouldStop: () => boolean): Promise<number> {
   const client = await RawClient.openSession(port, 40_000);
   await client.create("/bulk");

@@ -1,7 +1,7 @@
 import type { Mutant, Mutants } from "./mutant.ts";
 
 const detectorFile = "zab/peer/silentLeaderDetector.ts";
-const expiryFile = "requests/sessions/sessionExpiry.ts";
+const expiryFile = "requests/clients/sessionExpiry.ts";
 const writePipelineFile = "requests/pipeline/writePipeline.ts";
 
 function replace(file: string, before: string, after: string): Mutant {

@@ -176,7 +176,7 @@ export const invariantMutants: Mutants = {
   "general: a resume does not restart the session timeout": {
     patches: [
       {
-        file: "requests/sessions/sessionExpiry.ts",
+        file: "requests/clients/sessionExpiry.ts",
         before: "const isLive = sessions.touch(session, clock.monotonicMs);",
         after: "const isLive = true;",
       },

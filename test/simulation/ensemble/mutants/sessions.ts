@@ -11,7 +11,7 @@ const localSessionRaces = {
 };
 const overlappingWrites: Mutant = { ...globalSessionRaces, faultKinds: ["overlapWrites"] };
 
-const expiryFile = "requests/sessions/sessionExpiry.ts";
+const expiryFile = "requests/clients/sessionExpiry.ts";
 const leasesFile = "requests/clients/sessionLeases.ts";
 
 /** One-line bugs in the rules for sessions and in the validation of writes. */

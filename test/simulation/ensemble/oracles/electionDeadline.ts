@@ -8,7 +8,8 @@ const limitMs = 8000;
 
 /**
  * Requires an election to end in time if the network is healthy and the rules let a quorum vote, however long
- * the resend intervals have become. This also holds if no quorum has kept its data, when the run would otherwise be inconclusive.
+ * the resend intervals have become. This also holds if no quorum has kept its data, when the run would
+ * otherwise be inconclusive.
  */
 export class ElectionDeadline {
   readonly #cluster: Cluster;

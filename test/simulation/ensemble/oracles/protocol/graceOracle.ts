@@ -5,8 +5,8 @@ import { getGraceMs } from "./leaseBounds.ts";
 import type { Member } from "./member.ts";
 
 /**
- * Checks that one leader expires no session while a learner can use the grace. A missing wait gives a lock two
- * holders only if a partition lasts for just the right time. See docs/design/ensemble.md#grace-period.
+ * Checks that one leader expires no session while a learner can use the grace. A missing wait gives a lock
+ * two holders only if a partition lasts for just the right time. See docs/design/ensemble.md#grace-period.
  */
 export class GraceOracle {
   readonly #member: Member;

@@ -1,9 +1,9 @@
-import type { ClientConnection } from "../clients/clientConnection.ts";
-import type { ConnectionManager } from "../clients/connectionManager.ts";
+import type { ClientConnection } from "./clientConnection.ts";
+import type { ConnectionManager } from "./connectionManager.ts";
 import type { ServerOptions } from "../serverOptions.ts";
 import type { ServerState } from "../serverState.ts";
-import type { ExpiryBucket } from "./expiryQueue.ts";
-import type { ExpiryListener, Session } from "./sessionTracker.ts";
+import type { ExpiryBucket } from "../sessions/expiryQueue.ts";
+import type { ExpiryListener, Session } from "../sessions/sessionTracker.ts";
 
 /** Maximum number of sessions expired per tick, so that other work is not starved. */
 export const maxExpirationsPerTick = 250;
@@ -83,7 +83,7 @@ export class SessionExpiry {
   /**
    * Expires what is due.
    * @param listener Null if this server expires no sessions.
-   * @param resumingIds The sessions whose clients wait for a commit, and cannot ping until they are connected.
+   * @param resumingIds The sessions whose clients wait for a commit, and cannot ping until then.
    */
   tick(listener: ExpiryListener<ClientConnection> | null, resumingIds: Iterable<bigint> = []): void {
     const { sessions, clock } = this.#state;
@@ -222,8 +222,8 @@ export class SessionExpiry {
 
   /**
    * Called when this server starts leading.
-   * @param formerEpochRemainingMs For how long clients can stay connected to a leader that was replaced early,
-   * or to its learners. Their timeouts must not start before that.
+   * @param formerEpochRemainingMs For how long clients can stay connected to a leader that was replaced
+   * early, or to its learners. Their timeouts must not start before that.
    */
   onElected(formerEpochRemainingMs: number): void {
     const { sessions, timeouts, tree, options, clock } = this.#state;
@@ -248,8 +248,9 @@ export class SessionExpiry {
   // ---- sessions on other members --------------------------------------------------------------------------
 
   /**
-   * Called before a session moves to the server on which its client resumes it. The session then expires after
-   * its new timeout, unless an earlier connection can have a longer lease. Returns false if it is closing.
+   * Called before a session moves to the server on which its client resumes it. The session then expires
+   * after its new timeout, unless an earlier connection can have a longer lease. Returns false if it is
+   * closing.
    */
   onResume(session: Session<ClientConnection>, timeoutMs: number, hasPendingWrite: boolean): boolean {
     const { sessions, tree, timeouts, role, clock } = this.#state;

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { maxExpirationsPerTick } from "../../../../../src/core/requests/sessions/sessionExpiry.ts";
+import { maxExpirationsPerTick } from "../../../../../src/core/requests/clients/sessionExpiry.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
 import { createLeaderRole } from "../../../../harness/leaderRole.ts";
 
