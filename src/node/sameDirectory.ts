@@ -1,14 +1,11 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { tryOr } from "../util/tryOr.ts";
 
 /** Returns the device and inode of a path, or null if they are unknown. */
 function findId(path: string): string | null {
-  try {
-    const { dev, ino } = statSync(path, { bigint: true });
-    return ino === 0n ? null : `${dev}-${ino}`;
-  } catch {
-    return null;
-  }
+  const stats = tryOr(() => statSync(path, { bigint: true }), null);
+  return stats === null || stats.ino === 0n ? null : `${stats.dev}-${stats.ino}`;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { tryOr } from "../util/tryOr.ts";
 
 /**
  * Whether Node's issuer lookup could loop among these certificates, as with the cross-certificates of two
@@ -60,10 +61,6 @@ export function preferRoots<T extends Pem>(ca: T | T[]): (T | string)[] {
 export function parseCaBundle(text: string): X509Certificate[] {
   const blocks = new Set(text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g));
   return [...blocks].flatMap((pem) => {
-    try {
-      return new X509Certificate(pem);
-    } catch {
-      return [];
-    }
+    return tryOr(() => new X509Certificate(pem), []);
   });
 }

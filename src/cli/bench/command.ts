@@ -1,6 +1,7 @@
 import { parseConnectString, type ConnectString } from "../../client/connectString.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
+import { tryOr } from "../../util/tryOr.ts";
 import type { BenchOptions } from "../parsedCommand.ts";
 import { getRootCauseMessage, LoadRun, type LoadResult } from "./loadRun.ts";
 import { isWorkload, workloads, type Workload } from "./workloads.ts";
@@ -90,11 +91,7 @@ async function runWorkloads(
 
 /** Parses a connect string, ignoring a trailing slash. Returns null if it is invalid or contains a URL. */
 function parseServers(text: string): ConnectString | null {
-  try {
-    return text.includes("://") ? null : parseConnectString(text.replace(/\/$/, ""));
-  } catch {
-    return null;
-  }
+  return tryOr(() => (text.includes("://") ? null : parseConnectString(text.replace(/\/$/, ""))), null);
 }
 
 function formatHeader({ server, connections, outstanding, seconds, bytes }: BenchOptions): string {

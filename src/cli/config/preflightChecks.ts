@@ -1,6 +1,6 @@
-import { accessSync, constants, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { checkCanLockDirectories } from "../../node/abstractSockets.ts";
+import { isWritable, tryReadDir } from "../../node/fileQueries.ts";
 import { readUserFile } from "../../node/textFile.ts";
 import { checkIdentityTrustStore } from "../../server/admin/certificateAuth.ts";
 import {
@@ -107,17 +107,13 @@ async function checkHttpAddresses(config: ServerConfig): Promise<readonly Notice
 function checkConfigDirWritable({ disk, ensemble }: ServerConfig): readonly Notice[] {
   if (ensemble === null || !ensemble.reconfigEnabled || ensemble.configFile === null) return [];
   const dir = dirname(ensemble.configFile);
-  try {
-    accessSync(dir, constants.W_OK);
-    return [];
-  } catch {
-    return [
-      new Notice(
-        "warn",
-        `${dir} is not writable, so a reconfiguration will store the membership in ${disk.dataDir}`,
-      ),
-    ];
-  }
+  if (isWritable(dir)) return [];
+  return [
+    new Notice(
+      "warn",
+      `${dir} is not writable, so a reconfiguration will store the membership in ${disk.dataDir}`,
+    ),
+  ];
 }
 
 /**
@@ -129,8 +125,8 @@ function checkDatabaseExists({ disk, ensemble }: ServerConfig): void {
   const dirs = [disk.dataDir, disk.dataLogDir];
   const hasDatabase = dirs.some(
     (dir) =>
-      readDirOrEmpty(dir).includes("initialize") ||
-      readDirOrEmpty(join(dir, "version-2")).some((name) => /^(snapshot|log)\./.test(name)),
+      tryReadDir(dir).includes("initialize") ||
+      tryReadDir(join(dir, "version-2")).some((name) => /^(snapshot|log)\./.test(name)),
   );
   if (hasDatabase) return;
   throw new ZabraError(
@@ -139,14 +135,6 @@ function checkDatabaseExists({ disk, ensemble }: ServerConfig): void {
       "db.autocreate=true",
     { code: "FAILED" },
   );
-}
-
-function readDirOrEmpty(dir: string): readonly string[] {
-  try {
-    return readdirSync(dir);
-  } catch {
-    return [];
-  }
 }
 
 /**

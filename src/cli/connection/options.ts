@@ -303,11 +303,8 @@ function readJaasSection(
   sectionName: string,
   properties: ClientProperties,
 ): readonly (JaasEntry | undefined)[] {
-  return (
-    parseJaas(readTextFileWithLabel(jaasConfigProperty, file, String), file, properties).sections.get(
-      sectionName,
-    ) ?? []
-  );
+  const text = readTextFileWithLabel(jaasConfigProperty, file, String);
+  return parseJaas(text, file, properties).sections.get(sectionName) ?? [];
 }
 
 /** Returns the trimmed lines that are neither blank nor comments. */

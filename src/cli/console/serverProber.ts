@@ -8,6 +8,7 @@ import { isWildcardHost } from "../../server/config/hostNames.ts";
 import { formatAddress } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage, isCausedBy } from "../../util/errorInspection.ts";
 import { parseSrvrResponse } from "../../util/srvrResponse.ts";
+import { tryOr } from "../../util/tryOr.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
 
 /** A server to probe, and its entry in /zookeeper/config, if known. */
@@ -20,11 +21,7 @@ interface ProbeTarget {
 export function parseMemberLines(lines: readonly string[]): QuorumServer[] {
   return lines.flatMap((line) => {
     const [, sid = "", text = ""] = /^server\.(\d+)=(.*)$/.exec(line) ?? [];
-    try {
-      return [parseQuorumServer(BigInt(sid), text)];
-    } catch {
-      return [];
-    }
+    return tryOr(() => [parseQuorumServer(BigInt(sid), text)], []);
   });
 }
 

@@ -1,7 +1,9 @@
-import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { isWritable } from "../../node/fileQueries.ts";
 import { createFileError, isPresent, readUserFile } from "../../node/textFile.ts";
 import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
+import { tryOr } from "../../util/tryOr.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isRegenerable } from "./configDraft.ts";
 import { listWurstmeisterDirs, type DataLocation } from "./dataLocation.ts";
@@ -27,15 +29,6 @@ export function readOptionalFile(path: string): string | null {
       : null;
   } catch (error) {
     throw createFileError(`cannot read ${path}`, error);
-  }
-}
-
-export function isWritable(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK);
-    return true;
-  } catch {
-    return false;
   }
 }
 
@@ -66,12 +59,9 @@ export function canOverwrite(path: string): boolean {
 }
 
 export function parseValues(text: string): Map<string, string> {
-  try {
-    return new Map(parseJavaProperties(text).map(({ key, value }) => [key, value.trim()]));
-  } catch {
-    // The server corrects or reports the syntax error.
-    return new Map();
-  }
+  // The server corrects or reports a syntax error.
+  const entries = tryOr(() => parseJavaProperties(text), []);
+  return new Map(entries.map(({ key, value }) => [key, value.trim()]));
 }
 
 /** A file that the user supplied in the configuration directory of an image. */

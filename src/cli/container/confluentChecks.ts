@@ -1,15 +1,9 @@
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expectedDirectoryIdFileName } from "../../core/storage/fileNames.ts";
+import { tryReadDir } from "../../node/fileQueries.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import {
-  hasLogs,
-  hasSnapshots,
-  listDir,
-  logsInDataDirMarker,
-  wasUsed,
-  type DataLocation,
-} from "./dataLocation.ts";
+import { hasLogs, hasSnapshots, logsInDataDirMarker, wasUsed, type DataLocation } from "./dataLocation.ts";
 import type { ContainerFiles } from "./mounts.ts";
 import type { Variables } from "./variables.ts";
 
@@ -75,9 +69,9 @@ export function checkConfluentLogs(
 export function warnAboutAnonymousVolumes(files: ContainerFiles, warnings: string[]): void {
   const { root, mountPoints, variantVolumes = [] } = files;
   const baseDir = join(root, "var/lib/zookeeper");
-  const names = listDir(baseDir).filter((name) => name !== "lost+found");
+  const names = tryReadDir(baseDir).filter((name) => name !== "lost+found");
   const isEmptyMountPoint = (dir: string): boolean =>
-    ![...mountPoints, ...variantVolumes].includes(dir) && listDir(dir).length === 0;
+    ![...mountPoints, ...variantVolumes].includes(dir) && tryReadDir(dir).length === 0;
   if (
     mountPoints.includes(baseDir) &&
     names.toSorted().join() === "data,log" &&

@@ -1,3 +1,4 @@
+import { tryOr } from "../../util/tryOr.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readOptionalFile } from "./configFile.ts";
 import { CONFLUENT_OPTION_VARIABLES } from "./settingTables.ts";
@@ -51,13 +52,7 @@ export function listCredentialFiles(
 }
 
 function listKeytabs(jaasFile: string): string[] {
-  try {
-    return Array.from(
-      (readOptionalFile(jaasFile) ?? "").matchAll(/\bkeyTab\s*=\s*"([^"]+)"/g),
-      ([, path]) => path,
-    );
-  } catch {
-    // The server reports an unreadable JAAS file.
-    return [];
-  }
+  // The server reports an unreadable JAAS file.
+  const text = tryOr(() => readOptionalFile(jaasFile), null) ?? "";
+  return Array.from(text.matchAll(/\bkeyTab\s*=\s*"([^"]+)"/g), ([, path]) => path);
 }

@@ -1,6 +1,7 @@
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { tryReadDir, tryStat } from "../../node/fileQueries.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isOnTmpfs, isOnUserVolume, isOnVolume, isWithin, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
@@ -38,17 +39,9 @@ const imagePaths: readonly ImagePaths[] = [
 /** The file in a data directory that shows that Zabra stores the logs there too. */
 export const logsInDataDirMarker = "logsInDataDir";
 
-export function listDir(dir: string): string[] {
-  try {
-    return readdirSync(dir);
-  } catch {
-    return [];
-  }
-}
-
 /** Returns the installation directories of wurstmeister's image, whose names depend on the tag. */
 export function listWurstmeisterDirs({ root }: ContainerFiles): string[] {
-  return listDir(join(root, "opt"))
+  return tryReadDir(join(root, "opt"))
     .filter((name) => /^zookeeper(-[\d.]+)?$/.test(name))
     .map((name) => `opt/${name}`);
 }
@@ -102,7 +95,7 @@ export function findImageOfDataDir(files: ContainerFiles, dir: string): ImageNam
   );
 }
 
-const listDataFiles = (dir: string): string[] => listDir(join(dir, "version-2"));
+const listDataFiles = (dir: string): string[] => tryReadDir(join(dir, "version-2"));
 const listLogZxids = (dir: string): bigint[] =>
   listDataFiles(dir).flatMap((name) => parseLogName(name) ?? []);
 export const hasLogs = (dir: string): boolean => listLogZxids(dir).length > 0;
@@ -186,13 +179,7 @@ function formatLastWrite(locations: readonly DataLocation[]): string {
   const timesMs = locations
     .flatMap(({ dataDir, dataLogDir }) => [dataDir, dataLogDir])
     .flatMap((dir) => listDataFiles(dir).map((name) => join(dir, "version-2", name)))
-    .map((path) => {
-      try {
-        return statSync(path).mtimeMs;
-      } catch {
-        return 0;
-      }
-    });
+    .map((path) => tryStat(path)?.mtimeMs ?? 0);
   const lastMs = timesMs.reduce((a, b) => Math.max(a, b), 0);
   return lastMs === 0 ? "an unknown time" : new Date(lastMs).toISOString();
 }

@@ -1,9 +1,10 @@
 import { accessSync, closeSync, constants, lchownSync, lstatSync, openSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { isWritable } from "../../node/fileQueries.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { isWritable, readOptionalFile } from "./configFile.ts";
+import { readOptionalFile } from "./configFile.ts";
 import type { StartPlan } from "./startPlan.ts";
 
 /** The bit numbers from linux/capability.h. */

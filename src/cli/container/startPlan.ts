@@ -1,5 +1,5 @@
-import { statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { tryStat } from "../../node/fileQueries.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import type { Environment } from "../../server/config/settingsStore.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -469,14 +469,6 @@ function buildDefaultOptions(
   ];
 }
 
-function findOwner(path: string): number | undefined {
-  try {
-    return statSync(path).uid;
-  } catch {
-    return undefined;
-  }
-}
-
 /** Keeps Bitnami's user ID, so that its mounted secrets stay readable and a rollback can write the data. */
 function selectUser(
   { images, location, configFile }: Container,
@@ -489,11 +481,11 @@ function selectUser(
   // The entry point does not change the owner of a dataDir that only /conf/zoo.cfg names.
   const configured = configFile?.image === "official" ? getConfiguredLocation(configFile) : null;
   const { dataDir } = configured ?? location;
-  const dataOwner = findOwner(join(dataDir, "version-2"));
+  const dataOwner = tryStat(join(dataDir, "version-2"))?.uid;
   const canUseBitnamiUser =
     configured === null
       ? dataOwner !== zookeeperUser.uid
-      : (dataOwner ?? findOwner(dataDir)) === bitnamiUser.uid;
+      : (dataOwner ?? tryStat(dataDir)?.uid) === bitnamiUser.uid;
   const isBitnami =
     location.image === "Bitnami" ||
     (location.image === "official" && images.join() === "Bitnami" && canUseBitnamiUser);

@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { tryReadDir } from "../../node/fileQueries.ts";
 import { logsInLogDirMarker } from "./confluentChecks.ts";
-import { findOtherLocations, listDir, wasUsed, type DataLocation } from "./dataLocation.ts";
+import { findOtherLocations, wasUsed, type DataLocation } from "./dataLocation.ts";
 import { isOnUserVolume, isWithin, type ContainerFiles } from "./mounts.ts";
 import type { ImageName } from "./settingTables.ts";
 
@@ -22,7 +23,7 @@ export function omitEmptyVariantVolumes(files: ContainerFiles, warnings: string[
   // After `docker compose down`, a new log volume replaces the one that the data directory was used with.
   const usesLogDir = existsSync(join(root, "var/lib/zookeeper/data", logsInLogDirMarker));
   const emptyDirs = variantVolumes.filter(
-    (dir) => listDir(dir).length === 0 && !(usesLogDir && dir === join(root, "var/lib/zookeeper/log")),
+    (dir) => tryReadDir(dir).length === 0 && !(usesLogDir && dir === join(root, "var/lib/zookeeper/log")),
   );
   for (const dir of variantVolumes) {
     const parent = mountPoints.find((path) => path !== root && path !== dir && isWithin(dir, path));

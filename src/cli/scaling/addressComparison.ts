@@ -1,6 +1,6 @@
-import { readFileSync } from "node:fs";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
+import { readSystemFile } from "../../node/fileQueries.ts";
 import type { ScalingSettings } from "./settings.ts";
 
 /*
@@ -15,11 +15,7 @@ let cachedDomain: string | null = null;
  * Kubernetes.
  */
 export function getNamespaceDomain(): string {
-  try {
-    return (cachedDomain ??= parseNamespaceDomain(readFileSync("/etc/resolv.conf", "utf8")));
-  } catch {
-    return "";
-  }
+  return (cachedDomain ??= parseNamespaceDomain(readSystemFile("/etc/resolv.conf")));
 }
 
 /**

@@ -1,5 +1,6 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { readSystemFile } from "../../node/fileQueries.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import type { Log } from "../../server/log/logger.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
@@ -81,17 +82,9 @@ export class ProblemReporter {
 
 /** Returns the last problem that the server recorded in this data directory, or null if there is none. */
 export function readProblem(dataDir: string): ScalingProblem | null {
-  try {
-    const [reason, hint = "", loss = "", severity] = readFileSync(
-      join(dataDir, problemFileName),
-      "utf8",
-    ).split("\n");
-    return reason === ""
-      ? null
-      : { reason, hint, isInformational: severity === "note", ...(loss === "" ? {} : { loss }) };
-  } catch {
-    return null;
-  }
+  const [reason, hint = "", loss = "", severity] = readSystemFile(join(dataDir, problemFileName)).split("\n");
+  if (reason === "") return null;
+  return { reason, hint, isInformational: severity === "note", ...(loss === "" ? {} : { loss }) };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { parseJavaInt } from "../../server/config/javaNumberParser.ts";
 import { commands } from "../arguments/commandTable.ts";
 import { CliError, UncaughtError } from "./errors.ts";
 import type { ShellOutput } from "./output.ts";
@@ -29,10 +30,6 @@ export interface ParsedShellArgs {
  * may follow arguments, `-sw` means `-s -w`, `-v5` and `-v=5` mean `-v 5`, and `--` ends option parsing.
  * Throws a `CliError` that includes the Java exception's name, because scripts may match on it.
  */
-function parseShellArgs(tokens: readonly string[], optionSpec: ShellOptionSpec): ParsedShellArgs {
-  return new OptionParser(optionSpec).parse(tokens);
-}
-
 class OptionParser {
   readonly #flags: ReadonlySet<string>;
   readonly #valueOptions: ReadonlySet<string>;
@@ -212,7 +209,7 @@ export async function runCommand(
   let parsedArgs =
     command.hasNoOptions === true
       ? { args, options: new Map<string, string>() }
-      : parseShellArgs(args, optionSpec);
+      : new OptionParser(optionSpec).parse(args);
   if (parsedArgs.args.length < minArgs || parsedArgs.args.length > maxArgs)
     throw createUsageError(name, command);
   const extraArgs = parsedArgs.args.slice(argsUsed);
@@ -225,7 +222,7 @@ export async function runCommand(
   if (watchUsage !== undefined && parsedArgs.args.length > 1) {
     context.output.warn(`'${name} path [watch]' has been deprecated. Please use '${watchUsage}' instead.`);
     // zkCli replaces the third token of the line with -w, regardless of its value.
-    parsedArgs = parseShellArgs(args.with(1, "-w"), optionSpec);
+    parsedArgs = new OptionParser(optionSpec).parse(args.with(1, "-w"));
   }
   await command.run(context, parsedArgs);
 }
@@ -243,21 +240,14 @@ export function createUsageError(name: string, { usage, optionsHelp }: ShellComm
  * not catch that exception.
  */
 export function parseInt32(text: string): number {
-  const value = /^[+-]?\d+$/.test(text) ? Number(text) : NaN;
-  if (Number.isNaN(value) || value < -(2 ** 31) || value >= 2 ** 31)
+  const value = parseJavaInt(text);
+  if (value === undefined)
     throw new UncaughtError(
       "NumberFormatException",
       `For input string: "${text}"`,
       `${text} is not a valid integer`,
     );
   return value;
-}
-
-/** Parses a number like `Long.parseLong`, but returns null for invalid input. */
-export function parseInt64(text: string): bigint | null {
-  if (!/^[+-]?\d+$/.test(text)) return null;
-  const value = BigInt(text.replace("+", ""));
-  return BigInt.asIntN(64, value) === value ? value : null;
 }
 
 /**

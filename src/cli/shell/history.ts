@@ -1,9 +1,11 @@
-import { appendFileSync, chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Interface } from "node:readline";
 import { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { getHomeDirectory } from "../../node/currentUser.ts";
+import { readSystemFile } from "../../node/fileQueries.ts";
+import { tryOr } from "../../util/tryOr.ts";
 
 /** The source of keystrokes: a `ReadStream` from `node:tty`. */
 export type Terminal = Readable & { setRawMode(isRaw: boolean): unknown };
@@ -162,7 +164,10 @@ const maxHistoryLines = 1000;
  */
 const sensitiveLinePattern = /^\s|^addauth\b|^redo\b|\b(?:digest|sasl|super):/i;
 
-/** The command history from earlier sessions, stored in a file that only its owner can read. */
+/**
+ * The command history from earlier sessions, stored in a file that only its owner can read. Ignores write
+ * errors, because an unwritable home directory should only disable the history.
+ */
 export class HistoryFile {
   readonly #file: string;
   /** The saved lines, newest first, as `node:readline` expects. */
@@ -170,38 +175,19 @@ export class HistoryFile {
 
   constructor(file = process.env["ZABRA_HISTORY"] ?? join(getHomeDirectory(process.env), ".zabra_history")) {
     this.#file = file;
-    const savedLines = this.#readLines();
+    const savedLines = readSystemFile(file).split("\n").filter(Boolean);
     this.lines = savedLines.slice(-maxHistoryLines).reverse();
     if (savedLines.length > 2 * maxHistoryLines)
-      this.#writeIgnoringErrors(() =>
-        writeFileSync(file, `${savedLines.slice(-maxHistoryLines).join("\n")}\n`),
-      );
+      tryOr(() => writeFileSync(file, `${savedLines.slice(-maxHistoryLines).join("\n")}\n`), undefined);
   }
 
   /** Saves a line, unless it may contain a password. */
   add(line: string): void {
     if (line === "" || sensitiveLinePattern.test(line)) return;
-    this.#writeIgnoringErrors(() => {
+    tryOr(() => {
       appendFileSync(this.#file, `${line}\n`, { mode: 0o600 });
       // The mode above applies only to a new file, and an existing file may have looser permissions.
       chmodSync(this.#file, 0o600);
-    });
-  }
-
-  #readLines(): string[] {
-    try {
-      return readFileSync(this.#file, "utf8").split("\n").filter(Boolean);
-    } catch {
-      return [];
-    }
-  }
-
-  /** Ignores write errors, because an unwritable home directory should only disable the history. */
-  #writeIgnoringErrors(write: () => void): void {
-    try {
-      write();
-    } catch {
-      return;
-    }
+    }, undefined);
   }
 }

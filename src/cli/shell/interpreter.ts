@@ -1,5 +1,5 @@
+import { withAbort } from "../../client/abort.ts";
 import { ConnectionLossError, ZooKeeperError } from "../../client/errors.ts";
-import { toError } from "../../util/errorInspection.ts";
 import { NoServerError } from "../connection/openConnection.ts";
 import { copyMoveCommands, interactiveCommands, searchCommands } from "./additionalCommands.ts";
 import { parseInt32, runCommand, splitLine, type ShellCommand } from "./commandParser.ts";
@@ -125,7 +125,7 @@ export class ShellInterpreter {
   /** Runs a command, sets `exitCode`, and prints any error. */
   async run(tokens: readonly string[], signal: AbortSignal): Promise<void> {
     try {
-      await raceWithAbort(this.#dispatch(tokens, signal), signal);
+      await withAbort(this.#dispatch(tokens, signal), signal);
       this.exitCode = 0;
     } catch (cause) {
       if (signal.aborted) {
@@ -172,11 +172,7 @@ export class ShellInterpreter {
     if (command === undefined) await this.#runBuiltin(name, args, signal);
     else if (!this.session.isAlive) this.output.printLine("Not connected");
     else {
-      const [session, output, withExclusiveTerminal] = [
-        this.session,
-        this.output,
-        this.withExclusiveTerminal,
-      ];
+      const { session, output, withExclusiveTerminal } = this;
       await runCommand(name, command, args, { session, output, signal, withExclusiveTerminal });
     }
   }
@@ -218,19 +214,5 @@ export class ShellInterpreter {
     if (tokens[0] === "redo") throw new CliError("No redoing redos");
     this.#history.set(this.commandCount, line);
     await this.run(tokens, signal);
-  }
-}
-
-/** Waits for the promise, but rejects as soon as the signal is aborted. */
-async function raceWithAbort(promise: Promise<void>, signal: AbortSignal): Promise<void> {
-  // Avoid an unhandled rejection if the interrupted command fails later.
-  promise.catch(() => {});
-  let onAbort = (): void => {};
-  const abortPromise = new Promise<never>((_, reject) => (onAbort = () => reject(toError(signal.reason))));
-  signal.addEventListener("abort", onAbort, { once: true });
-  try {
-    await Promise.race([promise, abortPromise]);
-  } finally {
-    signal.removeEventListener("abort", onAbort);
   }
 }

@@ -3,6 +3,7 @@ import { NodeExistsError, NoNodeError } from "../../client/errors.ts";
 import { ignoreError } from "../../client/ignoreError.ts";
 import { openAcl } from "../../client/subtree/batchOps.ts";
 import { encodeUtf8 } from "../../core/auth/utf8AndLatin1.ts";
+import { parseLong } from "../../core/jvm/strings.ts";
 import {
   getLimitsPath,
   getStatsPath,
@@ -10,8 +11,9 @@ import {
   quotaRoot,
   StatsTrack,
 } from "../../core/tree/quota/statsTrack.ts";
-import { parseInt32, parseInt64, type ShellCommand } from "./commandParser.ts";
-import { CliError, UncaughtError } from "./errors.ts";
+import { parseJavaInt } from "../../server/config/javaNumberParser.ts";
+import { type ShellCommand } from "./commandParser.ts";
+import { CliError } from "./errors.ts";
 import type { ShellOutput } from "./output.ts";
 import type { RawClient } from "./rawClient.ts";
 
@@ -64,19 +66,10 @@ const listQuotaCommand: ShellCommand = {
 /** Parses the limit given on the command line. Returns an error message if it is invalid. */
 function parseLimit(option: string, text: string): bigint | string {
   const isCount = option.toLowerCase() === "n";
-  const value = isCount ? tryParseInt32(text) : parseInt64(text);
+  const value = isCount && parseJavaInt(text) === undefined ? null : parseLong(text);
   if (value === null) return "NumberFormatException happens when parsing the option value";
   if (isCount) return value > 0n ? value : "the num quota must be greater than zero";
   return value >= 0n ? value : "the bytes quota must be greater than or equal to zero";
-}
-
-function tryParseInt32(text: string): bigint | null {
-  try {
-    return BigInt(parseInt32(text));
-  } catch (error) {
-    if (error instanceof UncaughtError) return null;
-    throw error;
-  }
 }
 
 const quotaOptionsHelp = "[-n num soft quota, -b bytes soft quota, -N num hard quota, -B bytes hard quota]";

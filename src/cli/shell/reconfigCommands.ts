@@ -1,11 +1,12 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { GetDataResponse, ReconfigRequest } from "../../../protocol/records/client.ts";
 import { sortInPropertiesOrder } from "../../core/jvm/propertiesOrder.ts";
+import { parseLong } from "../../core/jvm/strings.ts";
 import { decodeText, readUserFile } from "../../node/textFile.ts";
 import { parseDecodedProperties, type PropertyEntry } from "../../server/config/propertiesFileParser.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { configPath } from "../../util/znodePaths.ts";
-import { createUsageError, parseInt64, type ParsedShellArgs, type ShellCommand } from "./commandParser.ts";
+import { createUsageError, type ParsedShellArgs, type ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
 import { formatStat } from "./zkCliCommands.ts";
 
@@ -67,7 +68,7 @@ function buildReconfigRequest(options: ParsedShellArgs["options"]): ReconfigRequ
   const version = options.get("v");
   const versionMatch = /^([+-]?)([0-9a-f]{1,16})$/i.exec(version ?? "-1");
   const curConfigId =
-    versionMatch === null ? null : parseInt64(`${versionMatch[1]}${BigInt(`0x${versionMatch[2]}`)}`);
+    versionMatch === null ? null : parseLong(`${versionMatch[1]}${BigInt(`0x${versionMatch[2]}`)}`);
   if (curConfigId === null) throw new CliError("-v must be followed by a long (configuration version)");
   if (isNonIncremental && isIncremental)
     throw new CliError(

@@ -1,23 +1,21 @@
+import { isUtf8 } from "node:buffer";
 import { CreateMode } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ACL, SetACLResponse, Stat } from "../../../protocol/records/client.ts";
+import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { InvalidAclError, NoWatcherError, ZooKeeperError } from "../../client/errors.ts";
 import { buildDeleteOp, openAcl } from "../../client/subtree/batchOps.ts";
 import { loadInOrder } from "../../client/subtree/concurrency.ts";
 import { walkDescendants } from "../../client/subtree/traversal.ts";
 import { formatPerms, parsePermLetter } from "../../core/auth/aclFormat.ts";
+import { parseLong } from "../../core/jvm/strings.ts";
 import { FULL_VERSION } from "../../core/metrics/apacheVersion.ts";
 import { formatJavaDate } from "../../server/admin/fourLetter/javaDate.ts";
+import { parseJavaInt } from "../../server/config/javaNumberParser.ts";
 import { getChildPath } from "../../util/znodePaths.ts";
 import { findDigestProblem } from "../arguments/digestAcl.ts";
 import { setZnodeProgress, withProgress } from "../terminal/progress.ts";
-import {
-  createUsageError,
-  parseInt32,
-  parseInt64,
-  type ParsedShellArgs,
-  type ShellCommand,
-} from "./commandParser.ts";
+import { createUsageError, parseInt32, type ParsedShellArgs, type ShellCommand } from "./commandParser.ts";
 import { CliError, formatKeeperException, UncaughtError } from "./errors.ts";
 import type { ShellOutput } from "./output.ts";
 import { getPathError, type RawClient } from "./rawClient.ts";
@@ -121,20 +119,18 @@ export const sessionCommands: Readonly<Record<string, ShellCommand>> = {
   removewatches: removeWatchesCommand,
 };
 
-const toHex = (value: bigint): string => `0x${BigInt.asUintN(64, value).toString(16)}`;
-
 /** Formats a stat as zkCli does, without a trailing newline. */
 export function formatStat(stat: Stat): string {
   return [
-    `cZxid = ${toHex(stat.czxid)}`,
+    `cZxid = ${formatHex(stat.czxid)}`,
     `ctime = ${formatJavaDate(Number(stat.ctime))}`,
-    `mZxid = ${toHex(stat.mzxid)}`,
+    `mZxid = ${formatHex(stat.mzxid)}`,
     `mtime = ${formatJavaDate(Number(stat.mtime))}`,
-    `pZxid = ${toHex(stat.pzxid)}`,
+    `pZxid = ${formatHex(stat.pzxid)}`,
     `cversion = ${stat.cversion}`,
     `dataVersion = ${stat.version}`,
     `aclVersion = ${stat.aversion}`,
-    `ephemeralOwner = ${toHex(stat.ephemeralOwner)}`,
+    `ephemeralOwner = ${formatHex(stat.ephemeralOwner)}`,
     `dataLength = ${stat.dataLength}`,
     `numChildren = ${stat.numChildren}`,
   ].join("\n");
@@ -288,7 +284,7 @@ const createCommand: ShellCommand = {
   minArgs: 1,
   argsUsed: 3,
   async run({ session, output }, { args: [path, data, aclText], options }) {
-    const ttl = parseInt64(options.get("t") ?? "");
+    const ttl = parseLong(options.get("t") ?? "");
     const flags = toCreateMode(options, ttl);
     const acl = aclText === undefined ? openAcl : parseShellAcl(aclText, output);
     const client = await session.getClient();
@@ -414,11 +410,7 @@ const getCommand: ShellCommand = {
 /** Converts znode data for JSON output: a `data` field for valid UTF-8, or a `base64` field otherwise. */
 export function toJsonData(data: Uint8Array | null): { data: string | null } | { base64: string } {
   if (data === null) return { data: null };
-  try {
-    return { data: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(data) };
-  } catch {
-    return { base64: Buffer.from(data).toString("base64") };
-  }
+  return isUtf8(data) ? { data: decoder.decode(data) } : { base64: Buffer.from(data).toString("base64") };
 }
 
 const lsHelp = `usage: ls [options] path
@@ -521,7 +513,8 @@ const deleteAllCommand: ShellCommand = {
   minArgs: 1,
   argsUsed: 1,
   async run({ session, output, signal }, { args: [path], options }) {
-    const batchSize = parseBatchSize(options.get("b"));
+    const batchSize = parseJavaInt(options.get("b") ?? String(defaultDeleteBatchSize));
+    if (batchSize === undefined) throw new CliError("-b argument must be an int value");
     const client = await session.getClient();
     client.toServerPath(path);
     const deleteAll = async (): Promise<boolean> => {
@@ -537,16 +530,6 @@ const deleteAllCommand: ShellCommand = {
       output.warn("Failed to delete some node(s) in the subtree!");
   },
 };
-
-function parseBatchSize(text: string | undefined): number {
-  if (text === undefined) return defaultDeleteBatchSize;
-  try {
-    return parseInt32(text);
-  } catch (error) {
-    if (error instanceof UncaughtError) throw new CliError("-b argument must be an int value");
-    throw error;
-  }
-}
 
 const syncCommand: ShellCommand = {
   usage: "path",

@@ -1,8 +1,8 @@
-import { readFileSync } from "node:fs";
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
+import { readSystemFile } from "../../node/fileQueries.ts";
 import { isLoopbackHost } from "../../util/loopback.ts";
 import { isLoopback } from "../config/hostNames.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
@@ -81,12 +81,7 @@ let cachedAliases: ReadonlySet<string> | null = null;
 
 /** Returns the names in this machine's /etc/hosts entries. In Kubernetes, these include the pod's FQDN. */
 function getMachineAliases(): ReadonlySet<string> {
-  try {
-    cachedAliases ??= parseHostAliases(readFileSync("/etc/hosts", "utf8"), hostname());
-  } catch {
-    cachedAliases = new Set();
-  }
-  return cachedAliases;
+  return (cachedAliases ??= parseHostAliases(readSystemFile("/etc/hosts"), hostname()));
 }
 
 /** Returns the lowercased names from all hosts file entries that contain `hostName` or `localhost`. */

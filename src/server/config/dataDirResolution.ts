@@ -3,6 +3,7 @@ import { isAbsolute, join, resolve } from "node:path";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { compareStorageDirs } from "../../node/sameDirectory.ts";
+import { tryOr } from "../../util/tryOr.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ExplicitConfig } from "./defaultsAndOverrides.ts";
 import type { ConfigEntry, Settings } from "./settingsStore.ts";
@@ -139,9 +140,5 @@ function isSnapshotName(name: string): boolean {
 }
 
 function isSamePath(a: string, b: string): boolean {
-  try {
-    return realpathSync(a) === realpathSync(b);
-  } catch {
-    return false;
-  }
+  return tryOr(() => realpathSync(a) === realpathSync(b), false);
 }

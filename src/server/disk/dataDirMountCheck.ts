@@ -1,6 +1,7 @@
-import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { readSystemFile, tryReadDir } from "../../node/fileQueries.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
 
@@ -191,13 +192,8 @@ function createNoDataNotice(dataDir: string, configFile: string): Notice {
 }
 
 function hasData(dir: string): boolean {
-  try {
-    return readdirSync(join(dir, "version-2")).some(
-      (name) => parseSnapshotName(name) !== null || parseLogName(name) !== null,
-    );
-  } catch {
-    return false;
-  }
+  const names = tryReadDir(join(dir, "version-2"));
+  return names.some((name) => parseSnapshotName(name) !== null || parseLogName(name) !== null);
 }
 
 /** Resolves symlinks in the part of the path that exists. */
@@ -209,15 +205,7 @@ function resolveRealPath(path: string): string {
 }
 
 function readMountTables(): MountTables {
-  return { mountinfo: tryReadFile("/proc/self/mountinfo"), fstab: tryReadFile("/etc/fstab") };
-}
-
-function tryReadFile(file: string): string {
-  try {
-    return readFileSync(file, "utf8");
-  } catch {
-    return "";
-  }
+  return { mountinfo: readSystemFile("/proc/self/mountinfo"), fstab: readSystemFile("/etc/fstab") };
 }
 
 /** A mounted file system, as this process sees it. */

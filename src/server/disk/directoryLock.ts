@@ -5,7 +5,6 @@ import {
   constants,
   existsSync,
   openSync,
-  readdirSync,
   readFileSync,
   readlinkSync,
   realpathSync,
@@ -17,8 +16,10 @@ import { connect, createServer, type Server } from "node:net";
 import { hostname } from "node:os";
 import { basename, dirname, join, resolve as resolvePath } from "node:path";
 import { checkCanLockDirectories, hasBrokenAbstractSockets } from "../../node/abstractSockets.ts";
+import { tryReadDir } from "../../node/fileQueries.ts";
 import { delay } from "../../node/realTime.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
+import { tryOr } from "../../util/tryOr.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 
 /** What a server expects of its files, with which `zabra doctor` detects deleted files. */
@@ -93,24 +94,8 @@ function formatDevice(dev: bigint): string {
   return [major, minor].map((deviceNumber) => deviceNumber.toString(16).padStart(2, "0")).join(":");
 }
 
-/**
- * Lists a /proc directory. Returns an empty list on error, because the process may have exited or may belong
- * to another user.
- */
-function tryReadDir(dir: string): readonly string[] {
-  try {
-    return readdirSync(dir);
-  } catch {
-    return [];
-  }
-}
-
 function readOrEmpty(read: () => string): string {
-  try {
-    return read();
-  } catch {
-    return "";
-  }
+  return tryOr(read, "");
 }
 
 /** Prefix of the socket files. ZooKeeper ignores them, and the shell glob `*` does not match them. */
@@ -475,11 +460,7 @@ function isDifferentDirectory(response: string, identity: DirectoryIdentity): bo
 }
 
 function getMountNamespace(): string {
-  try {
-    return readlinkSync("/proc/self/ns/mnt");
-  } catch {
-    return "";
-  }
+  return tryOr(() => readlinkSync("/proc/self/ns/mnt"), "");
 }
 
 /**

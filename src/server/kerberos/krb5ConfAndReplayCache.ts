@@ -1,5 +1,5 @@
-import { accessSync, constants } from "node:fs";
 import { tmpdir } from "node:os";
+import { isWritable } from "../../node/fileQueries.ts";
 import type { DiskConfig } from "../config/storageConfig.ts";
 
 /** The settings that determine the data directory, if the server has one. */
@@ -24,13 +24,4 @@ export function buildKerberosEnv(
       ? {}
       : { KRB5RCACHEDIR: memoryOnly ? tmpdir() : dataDir }),
   };
-}
-
-function isWritable(dir: string): boolean {
-  try {
-    accessSync(dir, constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }

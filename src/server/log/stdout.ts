@@ -2,6 +2,7 @@ import { constants, fstatSync, openSync, writeSync } from "node:fs";
 import { monotonicMs, setTimeout } from "../../node/realTime.ts";
 import { getBlockingSetter } from "../../node/runtimeInternals.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
+import { tryOr } from "../../util/tryOr.ts";
 
 /**
  * Maximum number of characters to buffer while standard output is blocked. Further lines are dropped and
@@ -187,9 +188,8 @@ export function restoreBlockingMode(): void {
 /** Reopens standard output in non-blocking mode. Returns the descriptor, or null if that is not possible. */
 function reopenStdout(): number | null {
   if (process.platform !== "linux") return null;
-  try {
-    return openSync("/proc/self/fd/1", constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
-  } catch {
-    return null;
-  }
+  return tryOr(
+    () => openSync("/proc/self/fd/1", constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY),
+    null,
+  );
 }

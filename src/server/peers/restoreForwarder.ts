@@ -3,6 +3,7 @@ import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { QuorumPacket } from "../../../protocol/records/quorum.ts";
 import { RestoreOutcome, restorePacketType, RestoreRequest } from "../../../protocol/records/restore.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
+import { tryOr } from "../../util/tryOr.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { RestoreResult } from "../disk/snapshotAndRestore.ts";
 import type { Log } from "../log/logger.ts";
@@ -128,11 +129,7 @@ class RestoreSender {
 }
 
 function decodeOutcome(data: Uint8Array): RestoreOutcome | null {
-  try {
-    return RestoreOutcome.decode(data);
-  } catch {
-    return null;
-  }
+  return tryOr(() => RestoreOutcome.decode(data), null);
 }
 
 /** Restores a snapshot forwarded by the member `sid`. Rejects with ZabraError. */

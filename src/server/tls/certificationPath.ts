@@ -1,4 +1,5 @@
 import type { X509Certificate } from "node:crypto";
+import { tryOr } from "../../util/tryOr.ts";
 import { DER_INTEGER, DerReader } from "./derReader.ts";
 import { getValidityPeriod, isWithinPeriod, type KeyUse } from "./keyUsageAndValidity.ts";
 import { hasPermittedNames } from "./nameConstraints.ts";
@@ -41,11 +42,7 @@ export function findPath(
 
 /** Whether the key of `issuer` signed a certificate. False if OpenSSL does not support the key. */
 export function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
-  try {
-    return certificate.verify(issuer.publicKey);
-  } catch {
-    return false;
-  }
+  return tryOr(() => certificate.verify(issuer.publicKey), false);
 }
 
 /** Whether a wall-clock time is within a certificate's validity period. */

@@ -1,5 +1,5 @@
-import { readFileSync } from "node:fs";
 import { posix } from "node:path";
+import { readSystemFile } from "../../../node/fileQueries.ts";
 import { quoteShellArg } from "../../../node/shellQuote.ts";
 import type { Environment } from "../../../server/config/settingsStore.ts";
 import { resyncCondition } from "../../../util/recoveryAdvice.ts";
@@ -21,7 +21,7 @@ export class PodCommands implements OperatorInstructions {
   constructor(statefulSetName: string, env: Environment) {
     this.#statefulSetName = statefulSetName;
     this.#env = env;
-    const namespace = env["ZABRA_NAMESPACE"] || readNamespace();
+    const namespace = env["ZABRA_NAMESPACE"] || readSystemFile(`${serviceAccountDir}/namespace`).trim();
     this.#kubectlCommand = namespace === "" ? "kubectl" : `kubectl -n ${quoteShellArg(namespace)}`;
   }
 
@@ -157,18 +157,6 @@ export function findCurrentPod(env: Environment): { commands: PodCommands; sid: 
   return name === statefulSetName
     ? { commands: new PodCommands(statefulSetName, env), sid: BigInt(ordinal) + 1n }
     : null;
-}
-
-/**
- * Reads the namespace from the service account. This is the fallback for older manifests that do not set
- * ZABRA_NAMESPACE.
- */
-function readNamespace(): string {
-  try {
-    return readFileSync(`${serviceAccountDir}/namespace`, "utf8").trim();
-  } catch {
-    return "";
-  }
 }
 
 const dataErrorCodes: readonly ZabraErrorCode[] = [

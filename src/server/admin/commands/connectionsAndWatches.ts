@@ -7,6 +7,7 @@ import type {
   ServerView,
 } from "../../../core/metrics/serverView.ts";
 import type { ClientConnection } from "../../../core/requests/clients/clientConnection.ts";
+import { tryOr } from "../../../util/tryOr.ts";
 import { waitForChunkSlot } from "../../net/chunkedResponse.ts";
 import { formatHostPort } from "../../runtime/serverAddress.ts";
 import type { JsonArray, JsonField, JsonObject } from "../json.ts";
@@ -249,11 +250,7 @@ function parsePercentage(body: string | null): number | string {
 }
 
 function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => JSON.parse(text), undefined);
 }
 
 /** Returns the body of a request, or null if it is too long. */

@@ -3,6 +3,7 @@ import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import { FULL_VERSION } from "../../../core/metrics/apacheVersion.ts";
 import { getCurrentUser } from "../../../node/currentUser.ts";
+import { tryOr } from "../../../util/tryOr.ts";
 
 /** Formats the `envi` response, which is available even when the server is not serving requests. */
 export function formatEnvi(): string {
@@ -51,11 +52,7 @@ export function listEnvironment(): readonly (readonly [name: string, value: stri
 
 /** Returns the result of `read`, or `<NA>` if it throws, as `process.cwd` does in a deleted directory. */
 function readOrNotAvailable(read: () => string): string {
-  try {
-    return read();
-  } catch {
-    return NOT_AVAILABLE;
-  }
+  return tryOr(read, NOT_AVAILABLE);
 }
 
 function toJavaOsName(name: string): string {

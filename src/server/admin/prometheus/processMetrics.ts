@@ -1,7 +1,7 @@
-import { readFileSync } from "node:fs";
 import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import type { MetricDefinition } from "../../../core/metrics/metricDefinition.ts";
+import { readSystemFile } from "../../../node/fileQueries.ts";
 import { monotonicMs, wallMs } from "../../../node/realTime.ts";
 import { countFileDescriptors } from "../../runtime/limits/fileDescriptors.ts";
 import { getCountedExternalBytes, type UsageByLimit } from "../../runtime/limits/memoryMonitor.ts";
@@ -69,12 +69,8 @@ function* renderDescriptorMetrics(): Generator<string> {
 
 /** Parses /proc/self/status into a map. The map is empty on platforms other than Linux. */
 function readProcessStatus(): ReadonlyMap<string, string> {
-  try {
-    const lines = readFileSync("/proc/self/status", "utf8").matchAll(/^(\w+):\s*(.*)$/gm);
-    return new Map(Array.from(lines, ([, name = "", value = ""]) => [name, value]));
-  } catch {
-    return new Map();
-  }
+  const lines = readSystemFile("/proc/self/status").matchAll(/^(\w+):\s*(.*)$/gm);
+  return new Map(Array.from(lines, ([, name = "", value = ""]) => [name, value]));
 }
 
 function parseKilobytesToBytes(value: string | undefined): number {

@@ -1,5 +1,5 @@
-import { readFileSync } from "node:fs";
 import { posix } from "node:path";
+import { readSystemFile } from "../../../node/fileQueries.ts";
 
 /*
  * Node's `process.constrainedMemory()` is unsuitable as a limit: it returns a reservation (v1's soft limit)
@@ -8,15 +8,6 @@ import { posix } from "node:path";
 
 /** Returns a file's contents, or an empty string if the file cannot be read. */
 type ReadFile = (path: string) => string;
-
-function readSystemFile(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    // Other platforms have no cgroups, and a container cannot see the cgroups above its own.
-    return "";
-  }
-}
 
 /** Returns the smallest memory limit of this process's cgroup and its parents, or Infinity. */
 export function readCgroupMemoryLimitBytes(readFile: ReadFile = readSystemFile): number {
