@@ -30,7 +30,7 @@ export const dataDirCases: [string, string, RegExp][] = [
   ["dataDir=F/x\\ \\#\\ y", "F/x # y", /^$/],
   ["dataDir=F/disk\\ \\#1/x", "F/disk #1/x", /^$/],
   ["dataDir=F/disk #1/x", "F/disk #1/x", /line 1: dataDir: # is treated as part of the path/],
-  ["dataDir=F/a\\:b\\=c\\u2013\\u00a0\\t", "F/a:b=c\u2013\u00a0", /^$/],
+  ["dataDir=F/a\\:b\\=c\\u2013\\u00a0", "F/a:b=c\u2013\u00a0", /^$/],
   ["dataDir=F/x#note", "F/x#note", /# is treated as part of the path/],
 ];
 
@@ -101,6 +101,27 @@ for (const line of [
     line,
     /zoo\.cfg line 2: .*unsupported syntax .*; write the line as plain key=value/,
   ]);
+
+// The advice must not be to escape the character, because the data is under the corrected spelling.
+for (const path of ["F/zk–data", "“F/x”", "file:///x"])
+  invalidConfigCases.push([`dataDir=${path}`, /^(?!.*XXXX).*earlier releases used the plain ASCII spelling/]);
+
+// ZooKeeper trims the escape, which would select the existing parent of the directory with the data.
+for (const line of [
+  "dataDir=F\\t",
+  "dataDir=F\\n # note",
+  "dataLogDir=F\\r\\ \\ \ndataDir=F/x",
+  "audit.file=F\\f",
+])
+  invalidConfigCases.push([line, /zoo\.cfg line 1: .*unsupported syntax \(\\[tnrf]\) at the end of a path/]);
+
+for (const value of ['"stat","ruok"', "'stat', ruok", '"stat";"ruok"', '"stat" ; "ruok"', '"stat" ; 2181'])
+  invalidConfigCases.push([
+    `dataDir=F/x\nclientPort=1\n4lw.commands.whitelist=${value}`,
+    /zoo\.cfg line 3: .*unsupported syntax \(["']\) in the value/,
+  ]);
+for (const suffix of [",", "; # note", " ; note"])
+  dataDirCases.push([`dataDir="F/x"${suffix}`, "F/x", /ZooKeeper treats quotes as part of the value/]);
 
 // On Windows, a backslash always separates directories.
 if (!isWindows) {

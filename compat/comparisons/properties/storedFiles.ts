@@ -35,10 +35,11 @@ const pad = (value: fc.Arbitrary<string | number>, before = ["", " ", "  ", "\t"
 function createSettings(extraParts: readonly string[]): fc.Arbitrary<Values> {
   const text = createText([...plainChars, ...extraParts]);
   const freeText = createText([...plainChars, ...correctedParts.filter((part) => !part.includes("$"))]);
-  const path = pad(
-    text.map((name) => `/nonexistent/a${name}`),
-    ["", " "],
-  );
+  // A tab or line break at the end of a path is rejected, so only `extraParts` can put one there.
+  const spaces = fc.constantFrom("", " ");
+  const path = fc
+    .tuple(spaces, text, spaces)
+    .map(([before, name, after]) => `${before}/nonexistent/a${name}${after}`);
   const settings = fc.record({
     tickTime: pad(fc.integer({ min: 500, max: 5000 })),
     initLimit: pad(fc.constantFrom("10", "+7", "012")),

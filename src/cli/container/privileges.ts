@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { isWritable } from "../../node/fileQueries.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
+import { tryOr } from "../../util/tryOr.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readOptionalFile } from "./configFile.ts";
 import type { StartPlan } from "./startPlan.ts";
@@ -53,11 +54,8 @@ function changeOwner(path: string, user: StartPlan["user"]): void {
 }
 
 export function tryChangeOwner(path: string, { uid, gid }: StartPlan["user"]): void {
-  try {
-    lchownSync(path, uid, gid);
-  } catch {
-    // Only write access matters, and its absence is reported later.
-  }
+  // Only write access matters, and its absence is reported later.
+  tryOr(() => lchownSync(path, uid, gid), undefined);
 }
 
 /** Opens the file, because access(2) ignores the effective user ID. */

@@ -205,7 +205,9 @@ export async function runCommand(
   const { optionSpec = {}, minArgs = 0, maxArgs = Infinity, argsUsed = Infinity, watchUsage } = command;
   rejectMisplacedOption(args);
   if (args.some((arg) => arg.includes("\ufffd")))
-    throw new CliError("an argument is not valid UTF-8; use a UTF-8 locale, or set -b");
+    throw new CliError(
+      "an argument contains U+FFFD or bytes that are not valid UTF-8; use a UTF-8 locale, or set -b",
+    );
   let parsedArgs =
     command.hasNoOptions === true
       ? { args, options: new Map<string, string>() }

@@ -61,7 +61,8 @@ export class ShellOutput {
 
   /** Writes text without appending a newline. */
   write(text: string): void {
-    this.#options.writeStdout(this.#options.isVerbatim ? text : escapeInvisible(text, "\n\t"));
+    if (this.#options.isVerbatim) this.#options.writeStdout(text);
+    else this.#options.writeStdout(this.isInteractive ? escapeInvisible(text, "\n\t") : escapeControls(text));
   }
 
   /**
@@ -90,9 +91,14 @@ export class ShellOutput {
   warn(text: string): void {
     const lines = this.#options.isInteractive
       ? text.split("\n").map((line) => this.colorize("red", escapeInvisible(line)))
-      : [this.#options.isStderrVerbatim === true ? text : escapeInvisible(text, "\n\t")];
+      : [this.#options.isStderrVerbatim === true ? text : escapeControls(text)];
     this.#options.writeStderr(`${lines.join("\n")}\n`);
   }
+}
+
+/** Escapes only what can control a terminal, because scripts read zkCli's output through terminals too. */
+function escapeControls(text: string): string {
+  return text.replace(/(?!\r\n)\p{Cc}/gu, (char) => escapeInvisible(char, "\n\t"));
 }
 
 /** Serializes a value as JSON. 64-bit integers become hexadecimal strings, as in zkCli's output. */

@@ -28,11 +28,13 @@ function indexByWords(): ReadonlyMap<string, SettingName | undefined> {
 /** Returns the known setting that a misspelled name most likely refers to, if any. */
 export function findSimilarName(name: string): SettingName | undefined {
   const key = normalizeName(name);
+  const words = getStandardWords(name).join("");
   settingByWords ??= indexByWords();
   return (
     SYNONYMS.get(key) ??
     getSettingsByName().get(key) ??
-    settingByWords.get(sortLetters(getStandardWords(name).join(""))) ??
+    SYNONYMS.get(words) ??
+    settingByWords.get(sortLetters(words)) ??
     findMisspelledName(key, getSettingsByName())
   );
 }
@@ -56,6 +58,8 @@ const SYNONYMS: ReadonlyMap<string, SettingName> = new Map([
   ["port", "clientPort"],
   ["authprovider", "authProvider.1"],
   ["listenport", "clientPort"],
+  ["serverport", "clientPort"],
+  ["serveraddress", "clientPortAddress"],
   ["bindaddress", "clientPortAddress"],
   ["listenaddress", "clientPortAddress"],
   ["snapdir", "dataDir"],
@@ -74,7 +78,6 @@ const WORD_SYNONYMS: ReadonlyMap<string, string> = new Map(
     cnxns: "connection connections conns",
     dir: "directory folder",
     interval: "period",
-    limit: "timeout",
     location: "file path",
     password: "pass",
     purge: "autopurge",

@@ -5,7 +5,6 @@ import {
   constants,
   existsSync,
   openSync,
-  readFileSync,
   readlinkSync,
   realpathSync,
   rmSync,
@@ -16,7 +15,7 @@ import { connect, createServer, type Server } from "node:net";
 import { hostname } from "node:os";
 import { basename, dirname, join, resolve as resolvePath } from "node:path";
 import { checkCanLockDirectories, hasBrokenAbstractSockets } from "../../node/abstractSockets.ts";
-import { tryReadDir } from "../../node/fileQueries.ts";
+import { readSystemFile, tryReadDir } from "../../node/fileQueries.ts";
 import { delay } from "../../node/realTime.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { tryOr } from "../../util/tryOr.ts";
@@ -72,12 +71,9 @@ function findLockHolder(
   for (const pid of tryReadDir("/proc")) {
     if (!/^\d+$/.test(pid) || Number(pid) === process.pid) continue;
     for (const fd of tryReadDir(`/proc/${pid}/fd`)) {
-      const target = readOrEmpty(() => readlinkSync(`/proc/${pid}/fd/${fd}`));
+      const target = tryOr(() => readlinkSync(`/proc/${pid}/fd/${fd}`), "");
       if (!target.startsWith("/")) continue;
-      if (
-        isOwnerFile(target) ||
-        lockPattern.test(readOrEmpty(() => readFileSync(`/proc/${pid}/fdinfo/${fd}`, "utf8")))
-      )
+      if (isOwnerFile(target) || lockPattern.test(readSystemFile(`/proc/${pid}/fdinfo/${fd}`)))
         return { pid: Number(pid), host: hostname() };
     }
   }
@@ -92,10 +88,6 @@ function formatDevice(dev: bigint): string {
   const major = ((dev >> 8n) & 0xfffn) | ((dev >> 32n) & 0xfffff000n);
   const minor = (dev & 0xffn) | ((dev >> 12n) & 0xffffff00n);
   return [major, minor].map((deviceNumber) => deviceNumber.toString(16).padStart(2, "0")).join(":");
-}
-
-function readOrEmpty(read: () => string): string {
-  return tryOr(read, "");
 }
 
 /** Prefix of the socket files. ZooKeeper ignores them, and the shell glob `*` does not match them. */

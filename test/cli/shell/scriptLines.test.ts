@@ -9,10 +9,11 @@ import { runShellInProcess } from "../../harness/shellRunner.ts";
 import { spawnCli } from "../cliProcess.ts";
 
 /** Resolves with the lines, followed by the message of any error. */
-async function readLines(chunks: Iterable<Buffer>): Promise<string[]> {
+async function readLines(chunks: Iterable<Buffer>, isTTY = false): Promise<string[]> {
   const lines: string[] = [];
   try {
-    for await (const line of readScriptLines(Readable.from(chunks))) lines.push(line);
+    for await (const line of readScriptLines(Object.assign(Readable.from(chunks), { isTTY })))
+      lines.push(line);
   } catch (error) {
     lines.push(getErrorMessage(error));
   }
@@ -36,7 +37,17 @@ describe("the lines of a shell script", () => {
   it("end with an error if the input stops inside a character", async () => {
     const [first, second] = await readLines([Buffer.from("ls /\nset /a é").subarray(0, -1)]);
     expect(first).to.equal("ls /");
-    expect(second).to.include("line 2 contains bytes that are not valid UTF-8");
+    expect(second).to.include("line 2 contains U+FFFD or bytes that are not valid UTF-8");
+  });
+
+  it("end with an error about the encoding in UTF-16 without a byte order mark", async () => {
+    const [message] = await readLines([Buffer.from("# note\nls /\n", "utf16le")]);
+    expect(message).to.match(/^line 1 contains a NUL byte.*save the file as UTF-8$/);
+  });
+
+  it("continue after an undecodable byte from a terminal", async () => {
+    const bytes = Buffer.from("get /é\nls /\n", "latin1");
+    expect(await readLines([bytes], true)).to.deep.equal(["get /\ufffd", "ls /"]);
   });
 
   it("end with an error at an endless line", async () => {
@@ -62,7 +73,9 @@ describe("undecodable bytes in the shell", () => {
     child.stdout.resume();
     child.stdin.end(Buffer.from("# España\r\ncreate /a\r\ncreate /b Málaga\r\ncreate /c\r\n", "latin1"));
     const [stderr] = await Promise.all([text(child.stderr), once(child, "close")]);
-    expect(stderr).to.match(/line 3 contains bytes that are not valid UTF-8.*save the file as UTF-8\n$/);
+    expect(stderr).to.match(
+      /line 3 contains U\+FFFD or bytes that are not valid UTF-8; save the file as UTF-8.*set -b\n$/,
+    );
     expect(child.exitCode).to.be.above(0);
     expect(await listRoot())
       .to.include("a")
@@ -78,7 +91,10 @@ describe("undecodable bytes in the shell", () => {
       "/d",
       "M\ufffd",
     ]);
-    expect([code, err]).to.deep.equal([1, "an argument is not valid UTF-8; use a UTF-8 locale, or set -b\n"]);
+    expect([code, err]).to.deep.equal([
+      1,
+      "an argument contains U+FFFD or bytes that are not valid UTF-8; use a UTF-8 locale, or set -b\n",
+    ]);
     expect(await listRoot()).to.not.include("d");
   });
 });

@@ -52,6 +52,12 @@ describe("the shell in place of ZooKeeper's programs", () => {
     expect((await runOnTerminal("get /new")).out).to.match(/\n\\u001b\[2J\n$/);
   });
 
+  it("prints CR LF and formatting characters to a terminal, but no other control characters", async () => {
+    const text = "a=1\r\nb=👩\u200d💻\u00ad\r\n";
+    await run("zkCli.sh", ["create", "/text", `${text}\r\x1b\x9b`], "", true);
+    expect((await run("zkCli.sh", ["get", "/text"], "", true)).out).to.include(`${text}\\r\\u001b\\u009b\n`);
+  });
+
   it("escapes errors on a terminal if only standard output is redirected", async () => {
     const [stdout, stderr] = [new TextSink(), new TextSink(true)];
     const args = ["-x\x1b[2J", "-server", server.connectString, "get", "/\x1b[2J"];

@@ -115,7 +115,7 @@ describe("configuration file parsing", () => {
   for (const line of ["dataLogDir=/café", "ssl.keyStore.password=café", "sasl.user.é=a", "other=é"])
     it(`rejects the undecodable bytes in ${line}`, () => {
       expect(() => loadEffectiveConfig(toLatin1(`${getBaseSettings()}${line}`))).to.throw(
-        /zoo\.cfg line 5 contains bytes that are not valid UTF-8; save the file as UTF-8$/,
+        /zoo\.cfg line 5 contains U\+FFFD or bytes that are not valid UTF-8; save the file as UTF-8$/,
       );
     });
 

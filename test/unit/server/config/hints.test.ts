@@ -164,7 +164,7 @@ describe("a configuration warning", () => {
     ["ssl.quorum.trustStore.pass", "ssl.quorum.trustStore.password"],
     ["clientSecurePort", "secureClientPort"],
     ["4lw.whitelist", "4lw.commands.whitelist"],
-    ["sync.timeout", "syncLimit"],
+    ["serverPort", "clientPort"],
     ["log.formt", "log.format"],
     ["metricsProvider.port", "metricsProvider.httpPort"],
     ["metricsProvider.clasName", "metricsProvider.className"],
@@ -174,6 +174,17 @@ describe("a configuration warning", () => {
       const suffix = /^(ssl|4lw|clientSecure)/.test(name) ? "; correct the setting or remove it" : "";
       expect(getDiagnostics(`${name}=5`)).to.match(new RegExp(`did you mean ${key}\\?${suffix}$`));
     });
+
+  for (const name of ["syncTimeout", "sync.timeout", "initTimeout"])
+    it(`suggests no limit in ticks for ${name}`, () => {
+      expect(getDiagnostics(`${name}=5000`))
+        .to.include("unknown setting")
+        .and.not.include("did you mean");
+    });
+
+  it("suggests the client address for serverHost, and not the AdminServer's", () => {
+    expect(getDiagnostics("serverHost=127.0.0.1")).to.include("did you mean clientPortAddress?");
+  });
 
   it("suggests a usable name for authProvider", () => {
     expect(getDiagnostics("authProvider=a.B")).to.include("did you mean authProvider.1?");
