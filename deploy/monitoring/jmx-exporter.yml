@@ -1,6 +1,6 @@
 # Prometheus recording rules that derive the series of jmx_exporter's example rules for ZooKeeper from Zabra's metrics.
-# They record nothing for servers that run ZooKeeper. Give each member of an ensemble the target label "replicaId",
-# with its server ID. See docs/monitoring/README.md#names-of-jmx_exporter.
+# They record nothing for servers that run ZooKeeper. Once a member of an ensemble runs Zabra, give it the target label
+# "replicaId" with its server ID. See docs/monitoring/README.md#names-of-jmx_exporter.
 groups:
   - name: zookeeper-jmx-exporter
     # The rules of a group run in order, so a rule can use the series that are recorded above it.
@@ -79,5 +79,5 @@ groups:
           max without (memberType) (zabra:serving:info{memberType="Leader"})
           or max without (memberType, replicaId) (zabra:serving:info{memberType=~"Follower|Observer"})
             * on (job, namespace, ensemble) group_left (replicaId)
-            topk by (job, namespace, ensemble) (1, zabra:serving:info{memberType="Leader"})
+            topk by (job, namespace, ensemble) (1, zabra:serving:info{memberType="Leader", replicaId!=""})
           or 0 * max without (role) (zabra_role{role!="standalone"})

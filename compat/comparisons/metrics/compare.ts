@@ -199,7 +199,8 @@ check(
   apacheScrape.filteredNames === zabraScrape.filteredNames,
   `?name[]=: ZooKeeper ${apacheScrape.filteredNames}\nZabra ${zabraScrape.filteredNames}`,
 );
-const promtoolResult = spawnSync("promtool", ["test", "rules", resolvePath("alerts.test.yml")], {
+const ruleTests = [resolvePath("alerts.test.yml"), resolvePath("jmxExporter.test.yml")];
+const promtoolResult = spawnSync("promtool", ["test", "rules", ...ruleTests], {
   encoding: "utf8",
 });
 if (promtoolResult.error !== undefined)

@@ -111,6 +111,15 @@ await check("the packaged chart uses its version as the image tag", async () => 
   );
 });
 
+await check("the ServiceMonitor labels each pod with its server ID", async () => {
+  const text = await renderChart(sampleValues["everything"]);
+  for (const ordinal of [0, 8])
+    assert.match(
+      text,
+      new RegExp(`replicaId\\n.*\\n +regex: \\.\\*-${ordinal}\\n +replacement: "${ordinal + 1}"`),
+    );
+});
+
 await check("the rendered resources pass Kubernetes schema validation", async () => {
   const text = await renderChart(sampleValues["everything"]);
   const builtInResources = (await parseYaml<Resource>(text)).filter(

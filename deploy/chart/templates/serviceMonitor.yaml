@@ -19,4 +19,12 @@ spec:
         - { action: replace, targetLabel: job, replacement: zookeeper }
         - { action: replace, targetLabel: ensemble, replacement: {{ .Release.Namespace }}/{{ include "zabra.name" . }} }
         - { action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name] }
+        # The server ID for jmx-exporter.yml is the ordinal plus 1. Relabeling cannot add, so each ordinal has a rule.
+        {{- range until 9 }}
+        - action: replace
+          targetLabel: replicaId
+          sourceLabels: [__meta_kubernetes_pod_name]
+          regex: .*-{{ . }}
+          replacement: {{ add1 . | quote }}
+        {{- end }}
 {{- end }}
