@@ -1,10 +1,11 @@
 import type { ReportedSettings } from "../../../protocol/records/settingsReport.ts";
-import { getEpoch } from "../../../protocol/zxidAndHex.ts";
+import type { TlsOptions } from "../../client/node/tls.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
+import type { SrvrResponse } from "../../util/srvrResponse.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { groupByHistory } from "./historyComparison.ts";
-import { queryConfLimits, queryMemberStatus, type MemberStatus } from "./memberStatus.ts";
+import { queryConfLimits, querySrvr } from "./memberStatus.ts";
 import { wildcardHosts } from "./peerChecks.ts";
 import type { Finding } from "./reportFormat.ts";
 import { querySession, type QueryResult } from "./serverQuery.ts";
@@ -92,28 +93,34 @@ async function findRoleConflicts(
       `some servers run standalone (${formatServers(standaloneServers)}), and others in an ensemble ` +
         `(${formatServers(members)})`,
     );
-  const leaders = filterByRole("leader");
-  if (!hasSeveralLeaders(leaders.map(({ status }) => status))) return causes;
-  // An election between two queries also shows two leaders, but only once.
   const { tls = false } = buildConnectOptions(connectionArgs);
-  const statuses = await Promise.all(
-    leaders.map(({ server, mayReportHealth }) => queryMemberStatus(server, tls, mayReportHealth)),
-  );
-  if (hasSeveralLeaders(statuses)) causes.push(`there are several leaders: ${formatServers(leaders)}`);
+  if (await hasSeveralServers(standaloneServers, "standalone", tls))
+    causes.push(`there are several standalone servers: ${formatServers(standaloneServers)}`);
+  const leaders = filterByRole("leader");
+  if (await hasSeveralServers(leaders, "leader", tls))
+    causes.push(`there are several leaders: ${formatServers(leaders)}`);
   return causes;
 }
 
-function hasSeveralLeaders(statuses: readonly MemberStatus[]): boolean {
-  // Only a serving member has a zxid. `hlth` has the role as soon as a member tries to lead.
-  const leaders = statuses.flatMap(({ row: { id, role }, zxid }) =>
-    role === "leader" && zxid !== undefined ? [{ id, epoch: getEpoch(zxid) }] : [],
-  );
-  // Without an ID, as from ZooKeeper, the epoch identifies a leader.
-  return leaders.some((a) =>
-    leaders.some((b) =>
-      a.id === null && b.id === null ? a.epoch !== b.epoch : (a.id ?? b.id) !== (b.id ?? a.id),
-    ),
-  );
+/**
+ * Returns true unless the addresses lead to one server. A server counts each `srvr` as a received packet, so
+ * only one server's count grows with every query while the queries alternate between two addresses.
+ */
+async function hasSeveralServers(
+  servers: readonly QueryResult[],
+  role: string,
+  tls: TlsOptions | false,
+): Promise<boolean> {
+  for (const [index, a] of servers.entries())
+    for (const b of servers.slice(index + 1)) {
+      const responses: SrvrResponse[] = [];
+      for (const { server } of [a, b, a, b, a, b]) responses.push(await querySrvr(server, tls));
+      // An election between two queries also shows two leaders, but only once.
+      if (role === "leader" && responses.some(({ mode }) => mode !== role)) continue;
+      const counts = responses.map(({ fields }) => Number(fields["Received"]));
+      if (!counts.slice(1).every((count, previous) => count > counts[previous])) return true;
+    }
+  return false;
 }
 
 /** Describes each name that has several values among the servers. An omitted value is no difference. */

@@ -1,6 +1,7 @@
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { colorize, type Color } from "../terminal/colors.ts";
+import { formatTable } from "../terminal/table.ts";
 import type { RepairStep } from "./dryRunStartup.ts";
 import { formatRemedy, type Remedy } from "./remedy.ts";
 import type { RepairPlan } from "./repair.ts";
@@ -150,19 +151,10 @@ export function formatDiagnosis(diagnosis: Diagnosis<string>, hasColor = false):
 }
 
 function formatMemberTable(members: readonly MemberRow[]): string[] {
-  const rows = [
+  return formatTable([
     ["SERVER", "ID", "ROLE", "PRODUCT", "VERSION"],
-    ...members.map(({ address, id, role, product, version }) =>
-      [address, id, role, product, version].map((value) => String(value ?? "-")),
-    ),
-  ];
-  const widths = rows[0].map((_, column) => Math.max(...rows.map((row) => row[column].length)));
-  return rows.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column]))
-      .join("  ")
-      .trimEnd(),
-  );
+    ...members.map(({ address, id, role, product, version }) => [address, id, role, product, version]),
+  ]);
 }
 
 /** Formats the diagnosis as a single line of JSON. */

@@ -134,7 +134,7 @@ async function readExtension(zk: ZooKeeper, path: string): Promise<GetDataRespon
 }
 
 /** Returns false for ZooKeeper, which would log `hlth` as a malformed request. */
-function hasSizeScan(zk: ZooKeeper): Promise<boolean> {
+export function hasSizeScan(zk: ZooKeeper): Promise<boolean> {
   return readExtension(zk, formatSizeScanPath({ root: "/", cursor: 2 ** 31 - 1 })).then(
     () => true,
     (error: unknown) => !(error instanceof NoNodeError),

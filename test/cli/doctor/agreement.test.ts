@@ -131,6 +131,17 @@ describe("zabra doctor compares running servers", function () {
       await expectProblem([first, second], "there are several leaders", "the history was not checked");
     });
 
+    it("standalone servers that accept no session from the doctor", async () => {
+      const servers = [await startStandalone(requiredSasl), await startStandalone(requiredSasl)];
+      await expectProblem(servers, "there are several standalone servers");
+    });
+
+    it("two leaders with the same ID and epoch that accept no session from the doctor", async () => {
+      const [first] = await startEnsemble(() => requiredSasl, 1);
+      const [second] = await startEnsemble(() => requiredSasl, 1);
+      await expectProblem([first, second], "there are several leaders");
+    });
+
     it("the line in which the member lists differ", async () => {
       const [quorumPort, electionPort] = await findFreePorts(2);
       const line = `127.0.0.1:${quorumPort}:${electionPort}:observer`;
@@ -199,8 +210,8 @@ describe("zabra doctor compares running servers", function () {
     });
 
     it("a standalone server under two names", async () => {
-      const server = await startStandalone();
-      await expectHealthy([server, { connectString: `localhost:${server.port}` }]);
+      for (const server of [await startStandalone(), await startStandalone(requiredSasl)])
+        await expectHealthy([server, { connectString: `localhost:${server.port}` }]);
     });
 
     it("an address that leads to another member on each connection", async () => {
