@@ -1,6 +1,12 @@
 import { once } from "node:events";
 import { expect } from "chai";
-import { connect, joinGroup, keepSession, type ZooKeeper } from "../../src/client/node/nodeClient.ts";
+import {
+  connect,
+  joinGroup,
+  keepSession,
+  type HeldLock,
+  type ZooKeeper,
+} from "../../src/client/node/nodeClient.ts";
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 import { waitFor } from "../harness/poll.ts";
 
@@ -25,9 +31,11 @@ describe("a deleted group member", () => {
     const acl = [{ scheme: "world", id: "anyone", perms: "cdrw" }];
     const member = await joinGroup(zk, "/group", { data: "first", acl });
     await zk.set(member.path, "second");
-    for (const path of [member.path, "/group"]) {
+    // The member reads its new data before the response to this request.
+    await zk.sync();
+    for (let i = 0; i < 2; i++) {
       const { token } = member;
-      await other.delete(path, { recursive: true });
+      await other.delete(member.path);
       await waitFor("the member's reaction", () => member.token > token, pollOptions);
       const { data, stat } = await other.get(member.path);
       expect([String(data), stat.czxid, stat.ephemeralOwner]).to.deep.equal([
@@ -41,6 +49,21 @@ describe("a deleted group member", () => {
     await member.release();
     expect(await zk.ephemerals()).to.deep.equal([]);
   });
+
+  for (const paths of [["/app/group"], ["/app/group", "/app"]])
+    it(`is lost, and recreates nothing, if ${paths.join(" and ")} is deleted`, async () => {
+      const members: HeldLock[] = [];
+      await using sessions = keepSession(() => connect(server.connectString), {
+        setup: async (client) => members.push(await joinGroup(client, "/app/group")),
+      });
+      const session = await sessions.session();
+      const [{ path: memberPath, lost }] = members;
+      await other.multi([memberPath, ...paths].map((path) => ({ delete: path })));
+      await waitFor("the member's reaction", () => lost.aborted, pollOptions);
+      expect(String(lost.reason)).to.include("its parent znode was deleted");
+      expect(await sessions.session()).to.equal(session);
+      for (const path of paths) expect(await session.exists(path)).to.equal(null);
+    });
 
   it("returns without replacing the session of keepSession", async () => {
     await using sessions = keepSession(() => connect(server.connectString), {

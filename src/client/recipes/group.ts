@@ -32,8 +32,8 @@ const groupRules: OptionRules<GroupOptions> = {
  * data. Waits while the ID is in use, for example by a previous instance of this process. Rejects in the same
  * cases as `lock`.
  *
- * If the znode is deleted, the member returns with its last data and a new `token`. `lost` is aborted only if
- * the member cannot return, for example because another process has taken the ID.
+ * If the znode is deleted, the member returns with its last data, the ACL in `acl` and a new `token`. `lost`
+ * is aborted only if the member cannot return, for example because `path` was deleted or the ID is taken.
  */
 export async function joinGroup(zk: ZooKeeper, path: string, options: GroupOptions = {}): Promise<HeldLock> {
   checkRecipeArgs("joinGroup", zk, path, options, groupRules);

@@ -296,7 +296,15 @@ export class NamedNode {
    * Creates the znode, and its parent as a container if necessary. Resolves with false if the name is already
    * taken or `requiredPath` does not exist.
    */
-  async create(data: Data, signal: AbortSignal | undefined, requiredPath?: string): Promise<boolean> {
+  create(data: Data, signal: AbortSignal | undefined, requiredPath?: string): Promise<boolean> {
+    return this.#create(data, signal, { requiredPath, canCreateParent: true });
+  }
+
+  async #create(
+    data: Data,
+    signal: AbortSignal | undefined,
+    { requiredPath, canCreateParent }: { requiredPath?: string | undefined; canCreateParent: boolean },
+  ): Promise<boolean> {
     const acl = this.#acl;
     const checks = requiredPath === undefined ? [] : [{ check: requiredPath }];
     const ops: MultiOp[] = [...checks, { create: this.path, data, mode: "ephemeral", acl }];
@@ -312,15 +320,19 @@ export class NamedNode {
         this.#isOutcomeUnknown = wasOutcomeUnknown;
         if (error instanceof NodeExistsError) return this.#mayExist && this.#checkOwnership(signal);
         if (error.path === requiredPath) return this.release().then(() => false);
+        if (!canCreateParent) throw error;
         await ensureParent(this.#zk, getParentPath(this.path), "container", { acl, signal });
       }
     }
   }
 
-  /** Creates the znode again after it was deleted. Resolves with its czxid, or null if the name is taken. */
+  /**
+   * Creates the znode again after it was deleted. Resolves with its czxid, or null if the name is taken.
+   * Rejects with a `NoNodeError` if the parent is missing, because new ancestors would lose their ACLs.
+   */
   async recreate(data: Data, signal: AbortSignal): Promise<bigint | null> {
     this.#setCzxid(null);
-    await this.create(data, signal);
+    await this.#create(data, signal, { canCreateParent: false });
     return this.#czxid;
   }
 
@@ -486,7 +498,8 @@ interface Claim {
   isPreempted?(): Promise<boolean>;
   /**
    * Present if the claim survives the deletion of its znode. Called after each event of the znode. Resolves
-   * with the current fencing token, or with null if another znode has taken the path.
+   * with the current fencing token, or with null if another znode has taken the path. Rejects with a
+   * `NoNodeError` if the parent was deleted too.
    */
   readonly restore?: (token: bigint) => Promise<bigint | null>;
   release(): Promise<void>;
@@ -640,8 +653,10 @@ function createHeldLock(
   const watchZnode = async (): Promise<void> => {
     for await (const { type } of watch)
       if (restore !== undefined) {
-        const currentToken = await restore(heldLock.token);
-        if (currentToken === null) markLost("its znode was replaced", true);
+        const currentToken = await restore(heldLock.token).catch(ignoreError(NoNodeError, undefined));
+        // After a deletion, `keepSession` must not rerun `setup`, which would recreate the ancestors.
+        if (currentToken === undefined) markLost("its parent znode was deleted", type === "missed");
+        else if (currentToken === null) markLost("its znode was replaced", true);
         else heldLock.token = currentToken;
       } else if (type === "deleted") markLost("its znode was deleted");
       // Do not await `verifyOwnership`, because a throttled read would delay the next event.
