@@ -53,6 +53,17 @@ describe("zk.createOrSet", () => {
     expect((await Promise.all(calls)).map(({ version }) => version)).to.have.members([0, 1, 2, 3]);
   });
 
+  it("applies overlapping calls in order", async () => {
+    const first = zk.createOrSet("/a", "1");
+    const second = zk.createOrSet("/a", "2");
+    await zk.exists("/");
+    await Promise.all([first, second, zk.createOrSet("/a", "3")]);
+    const calls = [zk.createOrSet("/b", "1"), zk.createOrSet("/b", "2")];
+    await calls[0];
+    await Promise.all([...calls, zk.createOrSet("/b", "3")]);
+    expect([await readText("/a"), await readText("/b")]).to.deep.equal(["3", "3"]);
+  });
+
   it("retries if a parent is deleted before the znode is created", async () => {
     const result = zk.createOrSet("/a/b", "1", { parents: true });
     // Keep a delete in flight behind each request of the call, until one removes the new parent.

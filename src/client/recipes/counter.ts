@@ -1,11 +1,11 @@
 import { checkOptions, describeValue } from "../../util/optionValidation.ts";
 import { BadVersionError, NoNodeError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
+import { runSerially } from "../runSerially.ts";
 import { requestRules, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
 import { SequentialNode } from "./locks.ts";
 import { checkRecipeArgs, recipeAclRule, type AclOptions } from "./options.ts";
 import { retryThrottled } from "./retry.ts";
-import { runSerially } from "./runSerially.ts";
 import { writeOnce } from "./writeOnce.ts";
 import { ensureParent } from "./znodeHelpers.ts";
 

@@ -6,6 +6,7 @@ import { NoNodeError, SessionExpiredError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
 import { toBytes, type AclSpec, type Data } from "../operationCodec.ts";
 import { toResultBytes, type Bytes } from "../results.ts";
+import { runSerially } from "../runSerially.ts";
 import { getSession, requestRules, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
 import { watchUntil } from "./changeWatcher.ts";
 import { trackAcquisition } from "./leakTracker.ts";
@@ -13,7 +14,6 @@ import { holdClaim, LockLostError, NamedNode, SequentialNode, type HeldLock } fr
 import { checkRecipeArgs, recipeAclRule, type AclOptions } from "./options.ts";
 import { decodeItem, encodeItem } from "./queueItemCodec.ts";
 import { retryIdempotent, withRetries } from "./retry.ts";
-import { runSerially } from "./runSerially.ts";
 import { writeOnce } from "./writeOnce.ts";
 import { ensureParent, listChildren } from "./znodeHelpers.ts";
 
