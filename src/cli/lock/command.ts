@@ -2,7 +2,8 @@ import type { ChildProcess } from "node:child_process";
 import { constants, hostname } from "node:os";
 import { onAbort, withAbort } from "../../client/abort.ts";
 import { ZooKeeperError } from "../../client/errors.ts";
-import { lock, type HeldLock } from "../../client/recipes/locks.ts";
+import type { AclSpec } from "../../client/operationCodec.ts";
+import { holdClaim, SequentialNode, type HeldLock } from "../../client/recipes/locks.ts";
 import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
@@ -12,11 +13,12 @@ import { redactArgument } from "../arguments/redactArgument.ts";
 import { openConnection } from "../connection/openConnection.ts";
 import { toConnectionArgs } from "../connection/options.ts";
 import { CliError } from "../shell/errors.ts";
-import { handleHangup } from "../signals.ts";
+import { flushOutput, handleHangup, shutdownFlushTimeoutMs } from "../signals.ts";
 import { printMessage, withProgress } from "../terminal/progress.ts";
 import { closeConnection } from "../transfer/interruption.ts";
 import { toCommandError } from "../znodes/errors.ts";
 import { checkPath } from "../znodes/runZnodeCommand.ts";
+import { chooseLockAcl } from "./lockAcl.ts";
 import { ProcessGroup, startWatchdog } from "./processGroup.ts";
 import { SessionMonitor } from "./sessionMonitor.ts";
 
@@ -29,23 +31,31 @@ export async function runLock(args: ArgumentsOf<"lock">): Promise<number> {
   const controller = new AbortController();
   const { signal } = controller;
   let group: ProcessGroup | undefined;
+  const receivedSignals = new Set<NodeJS.Signals>();
+  let fatalSignal: NodeJS.Signals | undefined;
   handleSignals((name) => {
+    receivedSignals.add(name);
     if (group !== undefined) group.kill(name);
     else controller.abort(new CliError("interrupted", { exitCode: 128 + constants.signals[name] }));
   });
   let zk: ZooKeeper | undefined;
   try {
     const watchdog = await startWatchdog();
-    zk = await withAbort(openConnection(toConnectionArgs(args.tokens, args.values.timeout)), signal);
+    const connectionArgs = toConnectionArgs(args.tokens, args.values.timeout);
+    zk = await withAbort(openConnection(connectionArgs), signal);
+    const acl = await withAbort(chooseLockAcl(zk, path, connectionArgs), signal);
     const monitor = new SessionMonitor(zk);
-    const held = await acquire(zk, path, monitor, signal);
+    const held = await acquire(zk, path, acl, monitor, signal);
     signal.throwIfAborted();
     held.lost.throwIfAborted();
     // A write to standard error can block, which would keep the timers from stopping the command.
     getSession(zk).onRetry = () => {};
     group = startCommand(command, held, watchdog);
-    return await supervise(group, command[0], held, monitor);
+    const exitCode = await supervise(group, command[0], held, monitor);
+    if (group.signalCode !== null && receivedSignals.has(group.signalCode)) fatalSignal = group.signalCode;
+    return exitCode;
   } catch (error) {
+    if (group === undefined) [fatalSignal] = receivedSignals;
     if (error instanceof ZabraError && !(error.cause instanceof ZooKeeperError)) throw error;
     const message = getErrorMessage(toCommandError(error));
     const suffix = group === undefined ? ". The command was not started" : "";
@@ -54,7 +64,17 @@ export async function runLock(args: ArgumentsOf<"lock">): Promise<number> {
   } finally {
     // Closing the session deletes the lock node.
     if (zk !== undefined) await closeConnection(zk);
+    if (fatalSignal !== undefined) await raiseSignal(fatalSignal);
   }
+}
+
+/** Ends this process with a signal. After Ctrl-C, Bash continues a script if its child merely exits. */
+async function raiseSignal(name: NodeJS.Signals): Promise<void> {
+  // SIGQUIT would write the credentials to a core dump.
+  if (name === "SIGQUIT") return;
+  await flushOutput(shutdownFlushTimeoutMs);
+  process.removeAllListeners(name);
+  process.kill(process.pid, name);
 }
 
 function checkArguments({ values, positionals, separatorPosition }: ArgumentsOf<"lock">): {
@@ -66,6 +86,11 @@ function checkArguments({ values, positionals, separatorPosition }: ArgumentsOf<
     throw new ZabraError("expected a path, -- and a command", "use zabra lock <path> -- <command>");
   if (checkPath(path) === "/")
     throw new ZabraError("a lock needs a znode of its own", "use a path such as /locks/nightly");
+  if (command.some((arg) => arg.includes("\ufffd")))
+    throw new ZabraError(
+      "an argument of the command is not valid UTF-8 or contains U+FFFD, so it cannot be passed on unchanged",
+      "put the command in a script, and run the script",
+    );
   if (values.readOnly) throw new ZabraError("a read-only server cannot grant a lock", "remove --read-only");
   if (process.platform === "win32")
     throw new ZabraError("this command needs POSIX process groups", "on Windows, run it in WSL");
@@ -82,15 +107,21 @@ function handleSignals(onSignal: (name: NodeJS.Signals) => void): void {
 function acquire(
   zk: ZooKeeper,
   path: string,
+  acl: AclSpec,
   monitor: SessionMonitor,
   signal: AbortSignal,
 ): Promise<HeldLock> {
+  const message = `waiting for the lock ${escapeInvisible(path)}`;
   const wait = async (): Promise<HeldLock> => {
-    const held = await lock(zk, path, { signal, data: `${hostname()}:${process.pid}` });
+    // Unlike `lock`, this accepts an ACL without DELETE or WRITE, because closing the session frees the lock.
+    const node = new SequentialNode(zk, path, { acl, data: `${hostname()}:${process.pid}` });
+    const { predecessors } = await node.locate(signal);
+    if (predecessors.length > 0 && !process.stderr.isTTY) printMessage(`zabra lock: ${message}`);
+    const held = await holdClaim(zk, "lock", node, signal);
     await withAbort(monitor.confirm(), signal);
     return held;
   };
-  return withProgress(`waiting for the lock ${escapeInvisible(path)}`, wait, !process.stderr.isTTY);
+  return withProgress(message, wait, !process.stderr.isTTY);
 }
 
 function startCommand(command: readonly string[], { token }: HeldLock, watchdog: ChildProcess): ProcessGroup {

@@ -1,7 +1,8 @@
-import { spawn, type ChildProcess } from "node:child_process";
+import { spawn, type ChildProcess, type StdioOptions } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
+import { isatty } from "node:tty";
 import { delay } from "../../node/realTime.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 
@@ -32,6 +33,8 @@ export class ProcessGroup {
    * Rejects if the command cannot start.
    */
   readonly exited: Promise<number>;
+  /** The signal that ended the command, if any. */
+  signalCode: NodeJS.Signals | null = null;
   /** Undefined if the group does not exist, because its ID may then be reused. */
   #id: number | undefined;
   /** The process that the last search found, which spares most searches. */
@@ -39,7 +42,9 @@ export class ProcessGroup {
 
   /** @param watchdog Kills the group if this process dies first. */
   constructor([file, ...args]: readonly string[], env: NodeJS.ProcessEnv, watchdog: ChildProcess) {
-    this.exited = this.#run(() => spawn(file, args, { detached: true, env, stdio: "inherit" }), watchdog);
+    // Job control does not apply to the new session, so the command could take the foreground job's input.
+    const stdio: StdioOptions = [isatty(0) && isBackgroundJob() ? "ignore" : "inherit", "inherit", "inherit"];
+    this.exited = this.#run(() => spawn(file, args, { detached: true, env, stdio }), watchdog);
   }
 
   /** Sends a signal to every process in the group. Returns false if there is none. */
@@ -58,6 +63,7 @@ export class ProcessGroup {
     this.#id = child.pid;
     if (child.pid !== undefined) watchdog.stdin?.write(`${child.pid}\n`);
     await once(child, "exit");
+    this.signalCode = child.signalCode;
     while (this.kill(0) && !this.#hasOnlyZombies()) await delay(pollIntervalMs);
     // The search can miss a process that was forked while it ran.
     this.kill("SIGKILL");
@@ -80,15 +86,26 @@ export class ProcessGroup {
 
   /** Returns null unless the process is in this group. */
   #readState(pid: string): "running" | "zombie" | null {
-    try {
-      const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-      const { 0: state, 2: groupId, 17: threadCount } = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-      if (Number(groupId) !== this.#id) return null;
-      // A process also has the state Z if only its main thread has exited.
-      return state === "Z" && Number(threadCount) <= 1 ? "zombie" : "running";
-    } catch {
-      return null;
-    }
+    const { 0: state, 2: groupId, 17: threadCount } = readStatFields(pid);
+    if (Number(groupId) !== this.#id) return null;
+    // A process also has the state Z if only its main thread has exited.
+    return state === "Z" && Number(threadCount) <= 1 ? "zombie" : "running";
+  }
+}
+
+/** Returns true if another process group has this process's terminal. Works only on Linux. */
+function isBackgroundJob(): boolean {
+  const { 2: groupId, 5: foregroundGroupId } = readStatFields("self");
+  return Number(foregroundGroupId) > 0 && foregroundGroupId !== groupId;
+}
+
+/** Returns the fields of /proc/<pid>/stat after the name, or none if the file cannot be read. */
+function readStatFields(pid: string): string[] {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
+    return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  } catch {
+    return [];
   }
 }
 

@@ -1,4 +1,5 @@
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
@@ -44,8 +45,13 @@ describe("zabra lock", function () {
   });
 
   const run = (...args: string[]) => runCli("lock", "--server", server.connectString, "/l", ...args);
-  const start = (script: string, connectString = server.connectString, timeoutMs = 30_000) => {
-    const options = ["--server", connectString, "--timeout", String(timeoutMs)];
+  const start = (
+    script: string,
+    connectString = server.connectString,
+    timeoutMs = 30_000,
+    args: string[] = [],
+  ) => {
+    const options = ["--server", connectString, "--timeout", String(timeoutMs), ...args];
     const child = spawnCli("lock", ...options, "/l", "--", "sh", "-c", script);
     children.push(child);
     let stderr = "";
@@ -67,7 +73,10 @@ describe("zabra lock", function () {
     const waiter = (await zk.children("/l")).find((name) => !held.path.endsWith(name));
     const { stat } = await zk.get(`/l/${waiter}`);
     await held.release();
-    expect([await output, await exit]).to.deep.equal([`token ${stat.czxid}\n`, { code: 7, stderr: "" }]);
+    expect([await output, await exit]).to.deep.equal([
+      `token ${stat.czxid}\n`,
+      { code: 7, stderr: "zabra lock: waiting for the lock /l\n" },
+    ]);
     expect(await countNodes()).to.equal(0);
   });
 
@@ -75,7 +84,8 @@ describe("zabra lock", function () {
     expect((await run("--", "no-such-program")).code).to.equal(127);
     expect((await run("--", "/etc/passwd")).code).to.equal(126);
     expect((await run("--", "sh", "-c", "kill -KILL $$")).code).to.equal(137);
-    for (const args of [["df", "-h"], ["--"]]) expect((await run(...args)).code).to.equal(2);
+    for (const args of [["df", "-h"], ["--"], ["--", "echo", "\ufffd"]])
+      expect((await run(...args)).code).to.equal(2);
     expect(await countNodes()).to.equal(0);
     await zk.setAcl("/", "read");
     const denied = await runCli("lock", "--server", server.connectString, "/other", "--", "echo", "ran");
@@ -88,7 +98,50 @@ describe("zabra lock", function () {
     const output = text(child.stdout);
     await waitFor("the waiter", async () => (await countNodes()) === 2);
     child.kill("SIGTERM");
-    expect([(await exit).code, await output, await countNodes()]).to.deep.equal([143, "", 1]);
+    await exit;
+    expect([child.signalCode, await output, await countNodes()]).to.deep.equal(["SIGTERM", "", 1]);
+  });
+
+  it("frees the lock and dies of the forwarded signal that has ended the command", async () => {
+    const { child, exit, readPid } = start("echo $$; exec sleep 100");
+    await readPid();
+    child.kill("SIGINT");
+    await exit;
+    expect([child.signalCode, await countNodes()]).to.deep.equal(["SIGINT", 0]);
+  });
+
+  for (const perms of ["cdrwa", "cdrw", "cr", "c"])
+    it(`creates no znode that others can change below a private znode with the permissions ${perms}`, async () => {
+      const hash = createHash("sha1").update("bob:pw").digest("base64");
+      await zk.create("/private", "", { acl: [{ scheme: "digest", id: `bob:${hash}`, perms }] });
+      const { child, readPid } = start(
+        "echo $$; read line",
+        `${server.connectString}/private/chroot`,
+        30_000,
+        ["--auth", "digest:bob:pw"],
+      );
+      await readPid();
+      await using bob = await connect(server.connectString, { auth: [{ scheme: "digest", auth: "bob:pw" }] });
+      const [name] = await bob.children("/private/chroot/l");
+      for (const path of ["/private/chroot", "/private/chroot/l", `/private/chroot/l/${name}`])
+        expect((await bob.getAcl(path)).acl.map(({ scheme }) => scheme)).to.deep.equal(["digest"]);
+      child.stdin.end();
+    });
+
+  it("lets users whose hashes are hidden share an existing lock", async () => {
+    const toEntry = (user: string) => {
+      const hash = createHash("sha1").update(`${user}:pw`).digest("base64");
+      return { scheme: "digest", id: `${user}:${hash}`, perms: "cdrw" };
+    };
+    await zk.create("/l", "", { acl: ["alice", "bob"].map(toEntry) });
+    const holder = start("echo $$; read line", undefined, undefined, ["--auth", "digest:alice:pw"]);
+    await holder.readPid();
+    const waiter = start("true", undefined, undefined, ["--auth", "digest:bob:pw"]);
+    await waitFor("the waiter", () => waiter.getStderr() !== "");
+    // Starting another command gives the waiter time to watch the holder's lock node.
+    await runCli("ls", "--server", server.connectString);
+    holder.child.stdin.end("done\n");
+    expect([(await holder.exit).code, (await waiter.exit).code]).to.deep.equal([0, 0]);
   });
 
   it("forwards a signal, and holds the lock until the whole group has exited", async () => {

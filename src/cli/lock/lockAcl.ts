@@ -1,0 +1,37 @@
+import { OpCode } from "../../../protocol/opcodes.ts";
+import { toServerPath } from "../../client/chroot.ts";
+import { parseConnectString } from "../../client/connectString.ts";
+import { NoAuthError, NoNodeError } from "../../client/errors.ts";
+import { decodeAcl, type AclEntry, type AclSpec } from "../../client/operationCodec.ts";
+import { retryIdempotent } from "../../client/recipes/retry.ts";
+import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
+import { getParentPath } from "../../util/znodePaths.ts";
+import { buildConnectOptions } from "../connection/openConnection.ts";
+import { defaultConnectString, type ConnectionArgs } from "../connection/options.ts";
+
+/** Returns the ACL for the new znodes of a lock, which is that of their nearest existing ancestor. */
+export async function chooseLockAcl(zk: ZooKeeper, path: string, args: ConnectionArgs): Promise<AclSpec> {
+  // The chroot may not exist either, so the search uses the server's paths.
+  const lockPath = toServerPath(path, parseConnectString(args.server ?? defaultConnectString).chroot);
+  for (let ancestor = lockPath; ; ancestor = getParentPath(ancestor)) {
+    try {
+      const read = () => getSession(zk).request(OpCode.getACL, path, { path: ancestor }).reply;
+      const { body } = await retryIdempotent(zk, read);
+      return replaceHiddenEntries(decodeAcl(body.acl), args, ancestor === lockPath);
+    } catch (error) {
+      if (error instanceof NoAuthError) return "creator";
+      if (!(error instanceof NoNodeError) || ancestor === "/") throw error;
+    }
+  }
+}
+
+/** A server hides the hashes of digest entries from a client without the ADMIN permission. */
+function replaceHiddenEntries(acl: AclEntry[], args: ConnectionArgs, hasLockZnode: boolean): AclEntry[] {
+  const entries = acl.filter(({ scheme, id }) => scheme !== "digest" || !id.endsWith(":x"));
+  if (entries.length === acl.length) return acl;
+  if (buildConnectOptions(args).auth?.some(({ scheme }) => scheme === "digest") === true)
+    entries.push({ scheme: "auth", id: "", perms: "cdrw" });
+  // The hidden users share this lock, and must be able to watch the lock node before theirs.
+  if (hasLockZnode) entries.push({ scheme: "world", id: "anyone", perms: "r" });
+  return entries;
+}
