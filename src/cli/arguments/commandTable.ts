@@ -360,13 +360,8 @@ export const commands = {
     options: {
       all: { ...createFlagOption("print a table of all members of the ensemble"), short: "-a" },
       json: createFlagOption("print one JSON object for each member of the ensemble"),
-      // These are copies, so that the help does not refer to the connection options that need a session.
-      server: { ...connectionOptions.server },
-      tls: { ...connectionOptions.tls },
-      ca: { ...connectionOptions.ca },
-      cert: { ...connectionOptions.cert },
-      key: { ...connectionOptions.key },
-      clientConfiguration: { ...connectionOptions.clientConfiguration },
+      ...connectionOptions,
+      timeout: { ...connectionOptions.timeout, default: 5000 },
       define: defineOption,
       help: helpOption,
     },
@@ -738,6 +733,10 @@ export const commands = {
     },
     options: {
       ...connectionOptions,
+      timeout: {
+        ...connectionOptions.timeout,
+        description: "session timeout in ms; limits neither the wait for the lock nor the command",
+      },
       readOnly: { ...createFlagOption("rejected with an explanation"), isHidden: true },
       help: helpOption,
     },

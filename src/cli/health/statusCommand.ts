@@ -21,6 +21,7 @@ import {
   readClientProperties,
   readClientTls,
   toConnectionArgs,
+  type ConnectionArgs,
 } from "../connection/options.ts";
 import { ResponseTimeoutError, sendFourLetterCommand, type FourLetterResponse } from "../fourLetterClient.ts";
 import type { Command } from "../parsedCommand.ts";
@@ -140,11 +141,12 @@ function listTargets(command: StatusCommand): Promise<Target[]> {
 export function readStatusOptions({ tokens, defines }: StatusCommand): {
   connectString: string;
   tls: TlsOptions | undefined;
+  args: ConnectionArgs;
 } {
   const defineTokens = defines.map((name) => ({ key: "define", name, text: name.slice(2), position: 0 }));
-  const args = toConnectionArgs([...defineTokens, ...tokens]);
+  const args = toConnectionArgs([...defineTokens, ...tokens], responseTimeoutMs);
   const tls = readClientTls(readClientProperties(args), args.pem);
-  return { connectString: args.server ?? defaultConnectString, tls };
+  return { connectString: args.server ?? defaultConnectString, tls, args };
 }
 
 export async function createTargets(connectString: string, tls: TlsOptions | undefined): Promise<Target[]> {

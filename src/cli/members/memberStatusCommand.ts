@@ -1,17 +1,16 @@
-import { OpCode } from "../../../protocol/opcodes.ts";
-import { formatSizeScanPath } from "../../../protocol/records/sizeScan.ts";
 import { withAbort } from "../../client/abort.ts";
 import { parseConnectString } from "../../client/connectString.ts";
-import { NoNodeError } from "../../client/errors.ts";
-import { connect } from "../../client/node/nodeClient.ts";
+import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
 import type { TlsOptions } from "../../client/node/tls.ts";
-import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
+import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
+import { buildConnectOptions } from "../connection/openConnection.ts";
 import { queryMemberStatus } from "../doctor/memberStatus.ts";
+import { hasSizeScan } from "../doctor/serverQuery.ts";
 import {
   createTargets,
   loadStatusConfig,
@@ -45,7 +44,6 @@ interface Identity extends Pick<Member, "address" | "id"> {
 
 type Tls = TlsOptions | undefined;
 
-const sessionTimeoutMs = 5000;
 const wildcardHosts: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0:0:0:0:0:0:0:0"]);
 const unknownMember: Member = {
   address: null,
@@ -59,14 +57,16 @@ const unknownMember: Member = {
   error: null,
 };
 
-/** Implements `zabra status --all` and `--json`. Resolves with exit code 1 unless every member has a role. */
+/** Implements `zabra status --all` and `--json`. Exits with 1 unless every member is known and has a role. */
 export async function runMemberStatus(command: StatusCommand): Promise<ExitCode> {
   let members: Member[];
+  let isComplete: boolean;
   try {
-    const { connectString, tls } = readStatusOptions(command);
+    const { tls } = readStatusOptions(command);
     // Each session advances the zxid, so the members are queried after all sessions have closed.
-    const identities = await findMembers(command, connectString, tls);
+    const { identities, hasMemberList } = await findMembers(command);
     members = await Promise.all(identities.map((identity) => queryMember(identity, tls)));
+    isComplete = hasMemberList || members.every(({ role }) => role === "standalone");
   } catch (error) {
     return reportInvalidArguments(command, error, process.stderr);
   }
@@ -75,40 +75,60 @@ export async function runMemberStatus(command: StatusCommand): Promise<ExitCode>
     command.format === "json" ? members.map((row) => JSON.stringify(row)) : formatMembers(members);
   process.stdout.write(lines.map((line) => `${escapeInvisible(line)}\n`).join(""));
   for (const { error } of members) if (error !== null) process.stderr.write(`${escapeInvisible(error)}\n`);
-  return members.every(({ error }) => error === null)
+  if (!isComplete) {
+    const isServing = members.some(({ role }) => role !== null);
+    const hint = isServing ? "; if the servers require authentication, check --auth or --auth-file" : "";
+    process.stderr.write(`zabra status: cannot read the member list, so members may be missing${hint}\n`);
+  }
+  return isComplete && members.every(({ error }) => error === null)
     ? ExitCode.EXECUTION_FINISHED
     : ExitCode.UNEXPECTED_ERROR;
 }
 
 /** Resolves with the specified servers, followed by the members that are not among them. */
-async function findMembers(command: StatusCommand, connectString: string, tls: Tls): Promise<Identity[]> {
+async function findMembers(
+  command: StatusCommand,
+): Promise<{ identities: Identity[]; hasMemberList: boolean }> {
+  const { connectString, tls, args } = readStatusOptions(command);
+  const options = buildConnectOptions(args);
   const local = command.positional.length > 0 ? await loadStatusConfig(command) : null;
   const targets = await createTargets(local?.hostPort ?? connectString, tls);
   const ensemble = local?.config.ensemble;
   const specified = await Promise.all(
-    targets.map(({ hostPort }) => identify(hostPort, ensemble ? Number(ensemble.sid) : null, tls)),
+    targets.map(({ hostPort }) =>
+      identify(hostPort, ensemble ? Number(ensemble.sid) : null, options, args.timeoutMs),
+    ),
   );
   const membership =
     specified.find(({ servers }) => servers !== null)?.servers ?? ensemble?.config.servers.values();
-  if (membership === undefined && local === null)
-    process.stderr.write("zabra status: cannot read the member list, so only --server is shown\n");
+  const hasMemberList = membership !== undefined;
   const servers = [...(membership ?? [])];
   // The user's addresses may be the only ones that work here, as with forwarded ports.
-  if (new Set(specified.map(({ id, address }) => id ?? address)).size >= servers.length) return specified;
+  if (new Set(specified.map(({ id, address }) => id ?? address)).size >= servers.length)
+    return { identities: specified, hasMemberList };
   const [{ port }] = parseConnectString(targets[0].hostPort).servers;
   const others = servers
     .map((server) => ({ id: Number(server.sid), address: getAddress(server, servers, port, tls) }))
     .filter(({ id, address }) => !specified.some((member) => member.id === id || member.address === address));
-  return [...specified, ...(await Promise.all(others.map(({ id, address }) => identify(address, id, tls))))];
+  // Credentials go only to the servers that the user has specified.
+  const discovered = await Promise.all(
+    others.map(({ id, address }) => identify(address, id, { tls: tls ?? false }, args.timeoutMs)),
+  );
+  return { identities: [...specified, ...discovered], hasMemberList };
 }
 
-/** Reads what only a session reveals. The session is anonymous, so the server may reject it. */
-async function identify(address: string | null, id: number | null, tls: Tls): Promise<Identity> {
+/** Reads what only a session reveals. The server may reject the session. */
+async function identify(
+  address: string | null,
+  id: number | null,
+  options: ConnectOptions,
+  sessionTimeoutMs: number,
+): Promise<Identity> {
   const identity = { address, id, servers: null, mayBeZabra: true };
   if (address === null) return identity;
   let zk: ZooKeeper | undefined;
   try {
-    zk = await connect(address, { sessionTimeoutMs, oneRound: true, tls: tls ?? false });
+    zk = await connect(address, { ...options, sessionTimeoutMs, oneRound: true });
     const signal = AbortSignal.timeout(sessionTimeoutMs);
     const mayBeZabra = await withAbort(hasSizeScan(zk), signal);
     const lines = (await zk.getConfig({ signal }).catch(() => null))?.servers;
@@ -126,17 +146,6 @@ async function identify(address: string | null, id: number | null, tls: Tls): Pr
 
 function parseServers(lines: readonly string[]): QuorumServer[] {
   return lines.length === 0 ? [] : [...QuorumConfig.fromText(lines.join("\n")).servers.values()];
-}
-
-/** Resolves with false for ZooKeeper, which would log the health query as a malformed request. */
-function hasSizeScan(zk: ZooKeeper): Promise<boolean> {
-  const path = formatSizeScanPath({ root: "/", cursor: 2 ** 31 - 1 });
-  return getSession(zk)
-    .request(OpCode.getData, "/", { path, watch: false })
-    .reply.then(
-      () => true,
-      (error: unknown) => !(error instanceof NoNodeError),
-    );
 }
 
 async function queryMember({ address, id, mayBeZabra }: Identity, tls: Tls): Promise<Member> {

@@ -21,6 +21,8 @@ export interface SessionList {
   readonly failures: readonly string[];
   /** The IDs of the voters whose connections are unknown. */
   readonly missingIds: readonly string[];
+  /** Whether a server has left out protected paths. */
+  readonly hasOmittedPaths: boolean;
 }
 
 interface MemberReport {
@@ -51,6 +53,7 @@ export async function listSessions(urls: readonly string[], options: RequestOpti
   return {
     sessions: mergeReports([...members, ...others.filter((report) => report !== null)]),
     failures,
+    hasOmittedPaths: members.some(({ dump }) => dump?.["has_omitted_paths"] === true),
     missingIds: otherVoters.filter((_, index) => others[index] === null).map(([id]) => id),
   };
 }

@@ -10,6 +10,7 @@ import {
   urlHint,
 } from "../storedData/downloadSnapshot.ts";
 import { formatTable } from "../terminal/table.ts";
+import { ZnodeExitCode } from "../znodes/errors.ts";
 import { sortBySequence } from "../znodes/longListing.ts";
 import { checkReadPath } from "../znodes/runZnodeCommand.ts";
 import { listSessions, type Session } from "./sessionList.ts";
@@ -21,7 +22,7 @@ export async function runSessions({ values, positionals, tokens }: ArgumentsOf<"
   if (urls.length === 0 || !urls.every(isWellFormed))
     throw new ZabraError("--from is not a list of AdminServer URLs", urlHint);
   const list = await listSessions(urls, buildRequestOptions(toConnectionArgs(tokens)));
-  const { failures, missingIds } = list;
+  const { failures, missingIds, hasOmittedPaths } = list;
   for (const failure of failures) warn(failure);
   if (failures.length === urls.length) {
     warn("no server responded; specify the AdminServers with --from");
@@ -36,8 +37,12 @@ export async function runSessions({ values, positionals, tokens }: ArgumentsOf<"
     path === undefined
       ? list.sessions.toSorted((a, b) => a.id.length - b.id.length || (a.id < b.id ? -1 : 1))
       : selectOwners(list.sessions, path);
-  if (path !== undefined && sessions.length === 0)
-    warn(`found no ephemeral znode in ${path}; protected paths need the superuser's credentials`);
+  if (hasOmittedPaths)
+    warn("the server has hidden protected paths; to see them, pass the superuser's correct credentials");
+  if (path !== undefined && sessions.length === 0) {
+    warn(`${hasOmittedPaths ? "cannot tell whether there is an" : "found no"} ephemeral znode in ${path}`);
+    if (hasOmittedPaths) return ZnodeExitCode.NO_AUTH;
+  }
   const lines = values.json ? sessions.map((session) => JSON.stringify(session)) : formatSessions(sessions);
   process.stdout.write(lines.map((line) => `${escapeInvisible(line)}\n`).join(""));
   return failures.length === 0 ? ExitCode.EXECUTION_FINISHED : ExitCode.UNEXPECTED_ERROR;

@@ -56,7 +56,8 @@ describe("the commands that query every member", function () {
 
   it("lists the owners in a subtree in sequence order, with exact IDs and the addresses of all members", async () => {
     const result = await runCli("sessions", "/lock", "--from", getUrl(1), "--json");
-    expect(result).to.include({ code: 0, stderr: "" });
+    expect(result.code).to.equal(0);
+    expect(result.stderr).to.match(/^zabra sessions: the server has hidden protected paths.*\n$/);
     expect(parseLines(result).map(({ id, server, ephemerals }) => [id, server, ephemerals])).to.deep.equal([
       [getId(3), 3, ["/lock/z-0000000000"]],
       [getId(2), 2, ["/lock/a-0000000001"]],
@@ -73,6 +74,13 @@ describe("the commands that query every member", function () {
       );
     expect((await list()).ephemerals).to.deep.equal([]);
     expect((await list("--auth", "digest:super:secret")).ephemerals).to.deep.equal(["/private/e"]);
+  });
+
+  it("exits with 34 if it finds nothing and the server has hidden paths", async () => {
+    const list = (path: string, password: string) =>
+      runCli("sessions", path, "--from", getUrl(1), "--auth", `digest:super:${password}`);
+    expect(await list("/private", "wrong")).to.include({ code: 34, stdout: "" });
+    expect(await list("/private/free", "secret")).to.include({ code: 0, stdout: "" });
   });
 
   it("keeps the plain status to one line, and finds all members for --json and --all", async () => {
@@ -117,5 +125,26 @@ describe("the commands that query every member", function () {
       .to.include(`${getUrl(sid)} refused`)
       .and.include(`to server ${sid} are unknown`);
     expect(stderr).not.to.include("secret");
+  });
+});
+
+describe("zabra status --json on an ensemble that requires authentication", function () {
+  this.timeout(60_000);
+  let ensemble: TestEnsemble | undefined;
+  after(() => ensemble?.close());
+
+  it("exits with 1 unless the credentials let it read the member list", async () => {
+    const settings = {
+      standaloneEnabled: false,
+      "enforce.auth.enabled": true,
+      "enforce.auth.schemes": "digest",
+    };
+    ensemble = await TestEnsemble.create(1, [], settings);
+    const member = ensemble.member(1);
+    await Promise.all([waitForServing(member), member.start()]);
+    const args = ["status", "--json", "--server", member.connectString];
+    const { code, stderr } = await runCli(...args);
+    expect([code, stderr.includes("cannot read the member list")]).to.deep.equal([1, true]);
+    expect(await runCli(...args, "--auth", "digest:bob:pw")).to.include({ code: 0, stderr: "" });
   });
 });
