@@ -3,7 +3,7 @@ import { CreateMode, Perms } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ACL, CreateRequest, Stat } from "../../../protocol/records/client.ts";
 import { toServerPath } from "../../client/chroot.ts";
-import { ConnectionLossError, NodeExistsError, NoNodeError } from "../../client/errors.ts";
+import { ConnectionLossError, NoAuthError, NodeExistsError, NoNodeError } from "../../client/errors.ts";
 import { ignoreError } from "../../client/ignoreError.ts";
 import { decodeAcl } from "../../client/operationCodec.ts";
 import { creatorAllEntry } from "../../client/subtree/batchOps.ts";
@@ -119,7 +119,10 @@ export function parseAclArgument(text: string, name: string): ACL[] {
   }));
   const problem = findDigestProblem(acl);
   if (problem !== null) throw new ZabraError(`invalid ${name}: ${problem.reason}`, problem.hint);
-  return acl.length > 0 ? acl : warn("no entries");
+  if (acl.length === 0) warn("no entries");
+  return acl.some(({ perms }) => perms !== 0)
+    ? acl
+    : warn("no entry grants a permission, which locks everyone out");
 }
 
 /** Returns a server's path as the user knows it. The chroot and its ancestors have no path for the client. */
@@ -202,7 +205,12 @@ export function runDelete(args: ArgumentsOf<"delete">): Promise<number> {
     const deletion = recursive
       ? deleteSubtree(client, path, ifVersion, signal)
       : deleteZnode(client, path, ifVersion).then(() => 1);
-    const deletedCount = await (force ? deletion.catch(ignoreError(NoNodeError, 0)) : deletion);
+    const deletedCount = await deletion.catch(async (error: unknown) => {
+      if (force && error instanceof NoNodeError) return 0;
+      // The server checks the parent's ACL before it looks for the znode.
+      if (force && error instanceof NoAuthError && (await client.exists(path)) === null) return 0;
+      throw error;
+    });
     if (output.isJson) printWriteResult(output, { path, deleted: deletedCount });
   });
 }

@@ -372,6 +372,10 @@ describe("the znode commands", function () {
         stdout: `{"path":"/a","deleted":${deleted}}\n`,
       });
     expect(await run("delete", "-f", "/a/b")).to.deep.equal({ code: 0, stdout: "", stderr: "" });
+    await zk.create("/p/present", "", { parents: true });
+    await zk.setAcl("/p", "read");
+    expect((await run("delete", "-f", "/p/missing")).code).to.equal(0);
+    expect((await run("delete", "-f", "/p/present")).code).to.equal(34);
   });
 
   it("prints an ACL as set-acl takes it", async () => {
@@ -380,8 +384,9 @@ describe("the znode commands", function () {
     expect(await run("set-acl", "/a", acl, "-v0")).to.deep.equal({ code: 0, stdout: "", stderr: "" });
     expect((await zk.getAcl("/a")).acl[0].id).to.equal("CN=app,O=Example");
     expect((await run("set-acl", "/a", "world:anyone:r", "-v0")).code).to.equal(33);
-    for (const invalidAcl of ["", "digest:bob:secret:cdrwa"])
+    for (const invalidAcl of ["", "digest:bob:secret:cdrwa", "world:anyone:"])
       expect((await run("set-acl", "/a", invalidAcl)).code).to.equal(2);
+    expect((await run("set-acl", "/a", "digest:bob:x:r")).stderr).to.include("which the server hides");
     expect((await run("get-acl", "/a")).stdout).to.equal(`${acl}\n`);
   });
 
