@@ -500,6 +500,8 @@ describe("the client library during a long outage", () => {
       }).map(([name, acquire]) => [
         name,
         async (zk: ZooKeeper, otherZk: ZooKeeper, path: string) => {
+          // A member does not return if the server has removed its parent as an empty container.
+          if (name === "joinGroup") await otherZk.create(path, "", { parents: true });
           const blockingLock = await acquire(otherZk, path);
           const [heldLock] = await Promise.all([
             acquire(zk, path),
