@@ -12,8 +12,12 @@ export function findDigestProblem(acl: readonly ACL[]): { reason: string; hint: 
   for (const { id } of acl) {
     const match = id.scheme === "digest" ? /^([^:]*):(.+)$/s.exec(id.id ?? "") : null;
     if (match === null || hashPattern.test(match[2])) continue;
+    const problem =
+      match[2] === "x"
+        ? "has x in place of the hash, which the server hides from clients without the ADMIN permission"
+        : "needs the hash of a password, not the password";
     return {
-      reason: `the digest entry for ${JSON.stringify(match[1])} needs the hash of a password, not the password`,
+      reason: `the digest entry for ${JSON.stringify(match[1])} ${problem}`,
       hint:
         "authenticate as that user and use auth::cdrwa, or compute the hash with: printf %s 'user:password' " +
         "| openssl dgst -sha1 -binary | base64",

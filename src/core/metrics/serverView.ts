@@ -112,6 +112,8 @@ export interface EphemeralsView {
    * Returns the session's paths in ZooKeeper's set iteration order, or undefined if it no longer owns any.
    */
   get(sessionId: bigint): Steps<string> | undefined;
+  /** Whether the results of `get` have omitted a protected path so far. */
+  readonly hasOmittedPaths?: boolean;
 }
 
 /** Numbers of watching connections, watched paths and watches. Child watches are not counted. */

@@ -42,13 +42,16 @@ export const clientCommands: readonly Command[] = [
     response: {
       description:
         "`expiry_time_to_session_ids`, which is empty on followers and observers, and " +
-        "`session_id_to_ephemeral_paths`.",
+        "`session_id_to_ephemeral_paths`. If a protected path was omitted, also `has_omitted_paths`.",
     },
     hasOptionalAuth: true,
-    runWhenServing: (view) => [
-      ["expiry_time_to_session_ids", { fields: iterateExpiryFields(getExpiryBuckets(view)) }],
-      ["session_id_to_ephemeral_paths", { fields: iterateEphemeralFields(view.getEphemeralsBySession()) }],
-    ],
+    *runWhenServing(view) {
+      const ephemerals = view.getEphemeralsBySession();
+      yield ["expiry_time_to_session_ids", { fields: iterateExpiryFields(getExpiryBuckets(view)) }];
+      yield ["session_id_to_ephemeral_paths", { fields: iterateEphemeralFields(ephemerals) }];
+      // The previous field has been serialized by now.
+      if (ephemerals.hasOmittedPaths === true) yield ["has_omitted_paths", true];
+    },
   },
   {
     names: ["watches", "wchc"],

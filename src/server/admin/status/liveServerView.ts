@@ -253,12 +253,17 @@ export class LiveServerView implements ServerView {
 
   getEphemeralsBySession(): EphemeralsView {
     const { ephemeralsBySession } = this.#core.tree;
+    let hasOmittedPaths = false;
+    const onOmit = (): void => void (hasOmittedPaths = true);
     return {
+      get hasOmittedPaths() {
+        return hasOmittedPaths;
+      },
       size: ephemeralsBySession.size,
       keys: () => ephemeralsBySession.keys(),
       get: (sessionId) => {
         const paths = ephemeralsBySession.get(sessionId);
-        return paths && filterPaths(flattenWithPauses(paths.iterateBatches()), this.#access);
+        return paths && filterPaths(flattenWithPauses(paths.iterateBatches()), this.#access, onOmit);
       },
     };
   }
@@ -419,9 +424,14 @@ function* iteratePathsBySession(
     yield { sessionId, paths: filterPaths(paths, access) };
 }
 
-function* filterPaths(paths: Steps<string | null>, access: DataAccess): Generator<string | undefined> {
+function* filterPaths(
+  paths: Steps<string | null>,
+  access: DataAccess,
+  onOmit?: () => void,
+): Generator<string | undefined> {
   for (const step of paths) {
     const path = step === null ? "null" : step;
     if (path === undefined || access.canSeePath(path)) yield path;
+    else onOmit?.();
   }
 }
