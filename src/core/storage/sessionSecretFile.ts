@@ -8,27 +8,31 @@ import { readTextFile, replaceTextFile } from "./atomicFile.ts";
 import { sessionSecretFileName } from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 
-export function formatSessionSecret(secret: SessionSecret | null): string {
+export interface StoredSecret extends SessionSecret {
+  /** The last version in which secret passwords have stayed off for the whole grace period. */
+  readonly graceEndVersion?: number;
+}
+
+export function formatSessionSecret(secret: StoredSecret | null): string {
   if (secret === null) return "";
-  return `version=${secret.version}\n${secret.key === null ? "" : `key=${toHex(secret.key)}\n`}`;
+  const { version, key, graceEndVersion } = secret;
+  const keyLine = key === null ? "" : `key=${toHex(key)}\n`;
+  return `version=${version}\n${keyLine}${graceEndVersion === version ? "graceEnded=true\n" : ""}`;
 }
 
 /** Returns null if the file is missing or invalid, which can cost sessions, but no data. */
-export async function readSessionSecret(disk: FileSystem, directory: string): Promise<SessionSecret | null> {
+export async function readSessionSecret(disk: FileSystem, directory: string): Promise<StoredSecret | null> {
   const text =
     (await readTextFile(wrapDiskErrors(disk, "DISK_FAULT"), directory, sessionSecretFileName)) ?? "";
   const version = /^version=(\d{1,9})$/m.exec(text)?.[1];
   if (version === undefined) return null;
   const keyDigits = /^key=([\da-f]{64})$/m.exec(text)?.[1].match(/../g) ?? null;
   const key = keyDigits === null ? null : Uint8Array.from(keyDigits, (digits) => Number.parseInt(digits, 16));
-  return { version: Number(version), key };
+  const secret = { version: Number(version), key };
+  return /^graceEnded=true$/m.test(text) ? { ...secret, graceEndVersion: secret.version } : secret;
 }
 
-export function writeSessionSecret(
-  disk: FileSystem,
-  directory: string,
-  secret: SessionSecret,
-): Promise<void> {
+export function writeSessionSecret(disk: FileSystem, directory: string, secret: StoredSecret): Promise<void> {
   const fileSystem = wrapDiskErrors(disk, "FAILED_DISK");
   return replaceTextFile(fileSystem, directory, sessionSecretFileName, formatSessionSecret(secret));
 }

@@ -4,6 +4,7 @@
 import type { SessionSecret } from "../../../../protocol/records/extensions.ts";
 import type { HashFunctions } from "../../auth/hashFunctions.ts";
 import { generateSessionPassword } from "../../jvm/sessionPassword.ts";
+import type { StoredSecret } from "../../storage/sessionSecretFile.ts";
 
 const passwordBytes = 16;
 /**
@@ -18,7 +19,7 @@ export type PasswordVerdict = "valid" | "wrong" | "unverified";
 
 export class SessionPasswords {
   /** Null until this server has created or received one. Every session then has ZooKeeper's password. */
-  secret: SessionSecret | null = null;
+  secret: StoredSecret | null = null;
   /** The setting `zabra.protectSessions`. */
   readonly isAllowed: boolean;
   readonly #hashFunctions: HashFunctions;

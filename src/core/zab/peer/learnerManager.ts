@@ -151,7 +151,7 @@ export class LearnerManager {
       isParticipant || lastSeen.votingMembers.has(sid)
         ? history.passwordSwitch.getJoinDelayMs(leaderSid, options.maxGraceMs)
         : 0;
-    learner.start(Math.max(master.delayMs, shouldBackOff ? tickTimeMs / 2 : 0, graceMs), isNewLeader);
+    learner.start(Math.max(master.delayMs, shouldBackOff ? tickTimeMs / 2 : 0), isNewLeader, graceMs);
     if (this.#isElectedLeader(leaderSid) && voters.get(leaderSid).connection.isLost) learner.suspectLeader();
   }
 

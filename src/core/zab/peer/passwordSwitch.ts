@@ -23,7 +23,7 @@ export class PasswordSwitch {
   readonly #versionBySid = new Map<bigint, number | null>();
   /** The servers that run ZooKeeper or 0.3.0, or that have neither data nor secret passwords. */
   readonly #outdatedSids = new Set<bigint>();
-  #switchedOffMs: number;
+  #switchedMs: number;
 
   constructor(
     data: Pick<PeerData, "sessionPasswords" | "timeouts">,
@@ -31,12 +31,13 @@ export class PasswordSwitch {
     io: Pick<PeerIo, "disk" | "report">,
     clock: Clock,
   ) {
-    this.#clock = clock;
-    // The time of the last switch is not stored, so it may have been just before this process started.
-    this.#switchedOffMs = (data.sessionPasswords?.secret?.version ?? 0) > 0 ? clock.monotonicMs : -Infinity;
     this.#data = data;
     this.#config = config;
     this.#io = io;
+    this.#clock = clock;
+    // The last switch may have been just before this process started.
+    const { version = 0, graceEndVersion = 0 } = data.sessionPasswords?.secret ?? {};
+    this.#switchedMs = version === graceEndVersion ? -Infinity : clock.monotonicMs;
   }
 
   /** What this member announces in its notifications, if it verifies and allows secret passwords. */
@@ -71,7 +72,7 @@ export class PasswordSwitch {
   getJoinDelayMs(leaderSid: bigint, maxGraceMs: number): number {
     if (!this.#outdatedSids.has(leaderSid)) return 0;
     this.adopt(null);
-    const delayMs = Math.max(0, this.#switchedOffMs + maxGraceMs - this.#clock.monotonicMs);
+    const delayMs = Math.max(0, this.#switchedMs + maxGraceMs - this.#clock.monotonicMs);
     if (delayMs > 0)
       this.#io.report(
         "warn",
@@ -79,6 +80,14 @@ export class PasswordSwitch {
           "release, so that it expires no session that still holds a lock",
       );
     return delayMs;
+  }
+
+  /** Records that the grace has ended, so that a restart causes no further wait. */
+  tick(maxGraceMs: number): void {
+    const secret = this.#data.sessionPasswords?.secret ?? null;
+    if (secret === null || this.#isEnabled || secret.version === (secret.graceEndVersion ?? 0)) return;
+    if (this.#clock.monotonicMs < this.#switchedMs + maxGraceMs) return;
+    this.#update((passwords) => (passwords.secret = { ...secret, graceEndVersion: secret.version }));
   }
 
   /** Each learner offers its secret. If the leader has lost its own, a new key would expire the sessions. */
@@ -119,7 +128,12 @@ export class PasswordSwitch {
     this.#update((passwords) => {
       if (secret === null) passwords.setEnabled(false);
       // The key is a view of the packet.
-      else passwords.secret = { ...secret, key: secret.key === null ? null : Uint8Array.from(secret.key) };
+      else
+        passwords.secret = {
+          ...passwords.secret,
+          ...secret,
+          key: secret.key === null ? null : Uint8Array.from(secret.key),
+        };
     });
   }
 
@@ -148,9 +162,9 @@ export class PasswordSwitch {
     const passwords = this.#data.sessionPasswords;
     if (passwords === null) return false;
     const previousText = formatSessionSecret(passwords.secret);
-    const wasEnabled = passwords.isEnabled;
+    const previousVersion = passwords.secret?.version ?? 0;
     change(passwords);
-    if (wasEnabled && !passwords.isEnabled) this.#switchedOffMs = this.#clock.monotonicMs;
+    if ((passwords.secret?.version ?? 0) !== previousVersion) this.#switchedMs = this.#clock.monotonicMs;
     if (formatSessionSecret(passwords.secret) === previousText) return false;
     this.store();
     return true;

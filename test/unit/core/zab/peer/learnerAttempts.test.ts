@@ -161,6 +161,12 @@ describe("a learner's attempt", () => {
     expect(isWaiting).to.deep.equal([true, false, true]);
   });
 
+  it("keeps waiting for that grace if it suspects the leader", () => {
+    const learner = setUp({ joinDelayMs: 7777 }).follow();
+    learner.suspectLeader();
+    expect(learner.nextDueMs).to.equal(7777);
+  });
+
   it("requires a snapshot if the log cannot be truncated", () => {
     const { events, follow } = setUp({ canTruncate: false });
     const learner = follow(3n, 2n);

@@ -3,6 +3,8 @@ import type { HistoryId } from "../../../../../protocol/records/election.ts";
 import type { SessionSecret } from "../../../../../protocol/records/extensions.ts";
 import { generateSessionPassword } from "../../../../../src/core/jvm/sessionPassword.ts";
 import { SessionPasswords } from "../../../../../src/core/requests/sessions/sessionPasswords.ts";
+import { readSessionSecret, writeSessionSecret } from "../../../../../src/core/storage/sessionSecretFile.ts";
+import { SimulatedDisk } from "../../../../simulation/simulatedDisk.ts";
 import { PasswordSwitch } from "../../../../../src/core/zab/peer/passwordSwitch.ts";
 import { nodeHashFunctions } from "../../../../../src/node/hashFunctions.ts";
 import { createConfig, stub } from "./fixtures.ts";
@@ -239,11 +241,41 @@ describe("SessionPasswords", () => {
       expect(passwordSwitch.getJoinDelayMs(2n, 9000)).to.equal(7000);
     });
 
-    it("does not wait if secret passwords have stayed off, whatever else has changed", () => {
-      const { passwordSwitch } = createMember(0);
-      passwordSwitch.adopt({ version: 2, key });
-      passwordSwitch.onNotification(2n, {}, true);
-      expect(passwordSwitch.getJoinDelayMs(2n, 9000)).to.equal(0);
+    it("stores the end of the grace once, and does not wait after a later restart", async () => {
+      const { passwordSwitch, passwords, storedVersions, clock } = createMember(2);
+      const storedCounts = [8999, 9000, 9001].map((nowMs) => {
+        clock.monotonicMs = nowMs;
+        passwordSwitch.tick(9000);
+        passwordSwitch.adopt({ version: 2, key });
+        return storedVersions.length;
+      });
+      expect(storedCounts).to.deep.equal([0, 1, 1]);
+      const disk = new SimulatedDisk();
+      await disk.makeDirectory("/data");
+      await writeSessionSecret(disk, "/data", passwords.secret ?? expect.fail("no secret"));
+      const data = { sessionPasswords: createPasswords(await readSessionSecret(disk, "/data")) };
+      const restarted = new PasswordSwitch(stub(data), stub(), stub(), clock);
+      restarted.onNotification(2n, {}, true);
+      expect(restarted.getJoinDelayMs(2n, 9000)).to.equal(0);
+    });
+
+    it("stores no end of the grace while secret passwords are on, or have never been", () => {
+      for (const version of [null, 0, 1]) {
+        const { passwordSwitch, storedVersions, clock } = createMember(version);
+        clock.monotonicMs = 9000;
+        passwordSwitch.tick(9000);
+        expect(storedVersions).to.deep.equal([]);
+      }
+    });
+
+    it("waits after a switch that it has missed, but not if there has been none", () => {
+      const delaysMs = [0, 2].map((version) => {
+        const { passwordSwitch } = createMember(null);
+        passwordSwitch.adopt({ version, key });
+        passwordSwitch.onNotification(2n, {}, true);
+        return passwordSwitch.getJoinDelayMs(2n, 9000);
+      });
+      expect(delaysMs).to.deep.equal([0, 9000]);
     });
   });
 });
