@@ -34,7 +34,7 @@ const markdownFiles = [
   "CONTRIBUTING.md",
   "SECURITY.md",
   ...listFiles(
-    ["docs", "deploy", "integrations", "spec", "src", "protocol", "test", "compat", "bench"],
+    ["docs", "deploy", "integrations", "spec", "src", "protocol", "test", "compat", "bench", "scripts"],
     ".md",
   ),
 ];
@@ -190,8 +190,9 @@ describe("the repository", () => {
     const [architectureGuide, contributorGuide] = ["docs/architecture.md", "CONTRIBUTING.md"].map(readText);
     const componentDirs = listSubdirs("src").filter((dir) => !["src/bin", "src/node"].includes(dir));
     expect(componentDirs.filter((dir) => !architectureGuide.includes(`\n${dir} `))).to.deep.equal([]);
-    const allDirs = [...listSubdirs("src"), ...listSubdirs("test")];
-    expect(allDirs.filter((dir) => !contributorGuide.includes(`\`${dir}/`))).to.deep.equal([]);
+    expect(listSubdirs("src").filter((dir) => !contributorGuide.includes(`\`${dir}/`))).to.deep.equal([]);
+    const testGuide = readText("test/README.md");
+    expect(listSubdirs("test").filter((dir) => !testGuide.includes(`\`${dir}/`))).to.deep.equal([]);
   });
 
   it("contains every test that test/differences.md cites", () => {
