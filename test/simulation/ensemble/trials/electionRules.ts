@@ -19,7 +19,7 @@ export const electionTimeouts = {
 const noCandidate: Candidate = { leader: noVote, zxid: noVote, peerEpoch: noVote };
 
 /**
- * Checks a member's votes and results against docs/design/ensemble.md#election-rules. A member may ignore
+ * Checks a member's votes and results against test/scenarios/election/README.md. A member may ignore
  * some votes, so the rules require only that the votes it has received justify each step.
  */
 export class ElectionRules {
