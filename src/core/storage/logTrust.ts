@@ -1,6 +1,6 @@
 /*
- * Decides whether a server trusts its logs. See "Replaced log directories" in
- * docs/design/ensemble.md. This file does no I/O: `logDirectoryId.ts` reads the facts and makes the writes.
+ * Decides whether a server trusts its logs. See the table in src/core/storage/README.md.
+ * This file does no I/O: `logDirectoryId.ts` reads the facts and makes the writes.
  */
 import { parseLogName } from "./fileNames.ts";
 

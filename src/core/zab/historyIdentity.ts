@@ -1,5 +1,5 @@
 // Decides whether another server's history can contain this server's. See "History identity" in
-// docs/design/ensemble.md.
+// src/core/zab/README.md.
 //
 // DIFFERS: ZooKeeper compares only zxids, so any quorum replaces the data of the remaining members.
 import type { EpochEntry, HistoryId } from "../../../protocol/records/election.ts";

@@ -11,7 +11,7 @@ const txnTypeOffset = 28;
 
 /**
  * Checks that the two ends of a connection store each configuration in time. A server that does not would
- * count the wrong quorum in its next election. See docs/design/reconfiguration.md.
+ * count the wrong quorum in its next election. See src/core/zab/README.md.
  */
 export class ConfigOracle {
   readonly #learner: Member;
