@@ -56,7 +56,7 @@ export async function verifyDigests(member: Member, members: readonly Member[]):
  * Checks whether all of Zabra's digest mismatches come from snapshots written by ZooKeeper. A snapshot that
  * ZooKeeper wrote while applying a transaction may contain the previous transaction's digest. If the log has
  * no later transaction, both Zabra and ZooKeeper report a mismatch at the zxid in the snapshot's name
- * (docs/differences.md, Disk).
+ * (test/differences.md, Snapshots).
  */
 function isCausedByApacheSnapshotFile(member: Member): boolean {
   if (!member.hasRun("apache")) return false;

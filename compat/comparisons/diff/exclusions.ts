@@ -2,7 +2,7 @@ import type { Request } from "./steps.ts";
 
 /**
  * Known, intentional differences between the two servers. Each entry cites its row in
- * spec/client.md#known-defects and docs/differences.md. An exclusion that a long run never uses is considered
+ * spec/client.md#known-defects and test/differences.md. An exclusion that a long run never uses is considered
  * stale and fails the run.
  */
 export const exclusions = {

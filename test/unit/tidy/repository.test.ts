@@ -208,7 +208,7 @@ describe("the repository", () => {
 
   it("has a row in test/differences.md for each documented difference from ZooKeeper", () => {
     const rows = readText("test/differences.md");
-    const uncitedDifferences = readText("docs/differences.md")
+    const uncitedDifferences = `${readText("docs/differences.md")}\n${rows}`
       .split("\n\n")
       .filter((entry) => entry.startsWith("**") && !entry.includes("`test/"))
       .map((entry) => entry.replace(/\s+/g, " ").replace(/\[([^\]]*)\]\([^)]*\)/g, "$1"))
