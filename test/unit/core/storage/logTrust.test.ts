@@ -59,7 +59,7 @@ function describeFacts({ expectedId, wasDirectoryMissing, hasSynced, directory }
 }
 
 /*
- * the table in src/core/storage/README.md. Each combination matches exactly one row.
+ * The table in src/core/storage/README.md. Each combination matches exactly one row.
  *
  * The column "votes" gives the member's vote after a crash, and then after a graceful shutdown if its data
  * ends before, at or after the zxid of the shutdown: Y for a normal vote, 0 for epoch 0. The column "final"
