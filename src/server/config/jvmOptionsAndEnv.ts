@@ -224,6 +224,10 @@ export function splitOptions(text: string): string[] {
   return splitShellArgs(text).flatMap((arg) => (/^-\S+\s+-[DX]/.test(arg) ? splitShellArgs(arg) : [arg]));
 }
 
+/** Matches the launcher's options other than -D. Any other word may be part of a mistyped password. */
+const JVM_OPTION_PATTERN =
+  /^-(X|(javaagent|agentlib|agentpath):|-(add|enable|illegal)-|(server|client|d64|cp|classpath|verbose|showversion|[ed]s?a|(en|dis)able(system)?assertions)(:|$))/;
+
 /**
  * Collects the -D options from all sources, with later sources taking precedence. Warns about options that
  * have no effect.
@@ -236,10 +240,17 @@ export function collectSystemProperties(
   for (const { origin, args, isShared = false } of sources) {
     const otherOptions: string[] = [];
     const appliedOptions: string[] = [];
-    for (const arg of args) {
-      const match = /^-D([^=]+)(?:=([\s\S]*))?$/.exec(arg);
-      if (match === null) otherOptions.push(arg);
-      else if (!isShared || isServerProperty(match[1]) || match[1] === "file.encoding") {
+    for (const [index, arg] of args.entries()) {
+      // A colon or a space that was typed instead of `=` would make the value part of the name.
+      const match = /^-D([^=]+)(?:=([\s\S]*))?$/.exec(arg.replace(/^(-D[^=:\s]*[:\s])[^=]+/, "$1…"));
+      if (match === null) {
+        if (JVM_OPTION_PATTERN.test(arg)) otherOptions.push(arg);
+        else if (!isShared)
+          notices.warn(
+            `${origin}: ignoring word ${index + 1}, which is not a JVM option`,
+            "check the spaces and quotes around it",
+          );
+      } else if (!isShared || isServerProperty(match[1]) || match[1] === "file.encoding") {
         properties.set(match[1], { value: match[2] ?? "", origin: `-D${match[1]} in ${origin}` });
         appliedOptions.push(`-D${match[1]}`);
       } else if (
@@ -336,7 +347,7 @@ export function expandArgumentFiles(args: readonly string[], readFile: (file: st
 }
 
 export function parsePropertyName(arg: string): string {
-  return /^-D([^=]+)/.exec(arg)?.[1] ?? "";
+  return /^-D([^=:]+)/.exec(arg)?.[1] ?? "";
 }
 
 /**

@@ -15,20 +15,16 @@ import type { ConfigInput } from "./defaultsAndOverrides.ts";
 import { isRequiredOption } from "./securityValues.ts";
 import { ConfigNotices, type Environment, type Settings } from "./settingsStore.ts";
 import { findSettingSpec, isServerProperty } from "./settingsTable.ts";
+import { collectCode, isClientVariable } from "./shellCode.ts";
 import { findShellUser, runShellFiles, type ShellFile, type ShellResult } from "./shellEvaluation.ts";
-import {
-  checkShellFailures,
-  isClientVariable,
-  isReferenced,
-  listAssignments,
-  omitCommandTexts,
-  readAllCode,
-  type ShellRun,
-} from "./shellFailures.ts";
+import { checkShellFailures, type ShellRun } from "./shellFailures.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
 
 /** Files next to zoo.cfg that zkEnv.sh sources, in this order. */
 export const optionsFileNames = ["zookeeper-env.sh", "java.env"];
+
+/** Matches the security options whose absence leaves the server at least as secure. */
+const WEAKENING_OPTION = /\.(skipACL|openToAnyone)$/;
 
 /** The result of running the options files. */
 export interface OptionsFiles {
@@ -40,7 +36,7 @@ export interface OptionsFiles {
   readonly findOrigin: (arg: string) => string | undefined;
   /** Returns the file and line that last assigned a variable. */
   readonly findAssignment: (name: string) => string;
-  /** Throws {@link ZabraError} if the files set a security option that is missing from the settings. */
+  /** Throws {@link ZabraError} if the files contain a security option that is missing from the settings. */
   readonly checkApplied: (settings: Settings) => void;
 }
 
@@ -57,7 +53,7 @@ interface RunOptions {
   readonly configFile: string;
   readonly env: Environment;
   /** The zkServer.sh command that the files see as `$1`. */
-  readonly subcommand: "start" | "start-foreground" | "status";
+  readonly subcommand: "start" | "status";
   readonly optionVariables: readonly string[];
   readonly notices: ConfigNotices;
 }
@@ -79,42 +75,29 @@ export function readOptionsFiles(
     notices.warn(error.reason, error.advice);
   };
   const sourcedDirectory = env["ZABRA_ENV_FILES"];
-  const results: ShellResult[] = [];
-  const appliedResults: ShellResult[] = [];
-  const foregroundResults: ShellResult[] = [];
+  const runs: DirectoryRun[] = [];
   if (file !== undefined && !(isReadOnly && sourcedDirectory !== undefined))
     try {
       // The options that are already in the environment are collected separately.
       const shellEnv = { ...env, ...Object.fromEntries(optionVariables.map((name) => [name, ""])) };
-      const options = { configFile: file, env: shellEnv, optionVariables, notices };
+      const subcommand = isMonitoring ? "status" : "start";
+      const options = { configFile: file, env: shellEnv, subcommand, optionVariables, notices } as const;
       // zkServer.sh can be given a zoo.cfg in another directory, whose options it does not apply.
       const directories = [dirname(file), sourcedDirectory ?? dirname(file)].map(resolveDirectory);
-      const run = (subcommand: RunOptions["subcommand"]): DirectoryRun[] =>
-        [...new Set(directories)].flatMap(
-          (directory) =>
-            runDirectory(directory, sourcedDirectory !== undefined && directory === directories[1], {
-              ...options,
-              subcommand,
-            }) ?? [],
+      for (const directory of new Set(directories)) {
+        const run = runDirectory(
+          directory,
+          sourcedDirectory !== undefined && directory === directories[1],
+          options,
         );
-      const runs = run(isMonitoring ? "status" : "start");
-      for (const directoryRun of runs) {
-        results.push(...directoryRun.results);
-        if (directoryRun.isApplied) appliedResults.push(...directoryRun.results);
+        if (run !== null) runs.push(run);
       }
-      for (const directoryRun of runs) checkShellFailures(directoryRun, notices);
-      // The files must secure the server with either start command of zkServer.sh.
-      if (
-        !isMonitoring &&
-        results.some(({ commands }) => commands.some(({ text }) => /\$\{?[1@*]/.test(text)))
-      )
-        for (const directoryRun of run("start-foreground")) {
-          foregroundResults.push(...directoryRun.results);
-          checkShellFailures(directoryRun, new ConfigNotices());
-        }
+      for (const run of runs) checkShellFailures(run, notices);
     } catch (error) {
       report(error);
     }
+  const results = runs.flatMap((run) => run.results);
+  const appliedResults = runs.flatMap((run) => (run.isApplied ? run.results : []));
   const findAssignment = (name: string): string => findAssignmentIn(results, name);
   return {
     appliedVariables: omitOverwrittenOptions(appliedResults.map(({ variables }) => variables)),
@@ -122,10 +105,13 @@ export function readOptionsFiles(
     findOrigin: (arg) => findOptionOrigin(results, arg),
     findAssignment,
     checkApplied: (settings) => {
-      const lostOption =
-        findLostOption(results, optionVariables, settings) ??
-        findLostOption(foregroundResults, optionVariables, settings) ??
-        findOverwrittenOption(results, settings);
+      // Files that test `$1` can set their options only for a start.
+      if (
+        isMonitoring &&
+        results.some(({ commands }) => commands.some(({ text }) => /\$\{?[1@*]/.test(text)))
+      )
+        return;
+      const lostOption = findLostOption(runs, settings) ?? findOverwrittenOption(results, settings);
       if (lostOption !== null) report(lostOption);
     },
   };
@@ -212,7 +198,12 @@ function runDirectory(
   const userName =
     user === undefined ? "the server's user" : `the owner (uid ${user.uid}), as whom the file runs,`;
   const values = { ...shellEnv, ...Object.fromEntries(results.flatMap(({ variables }) => [...variables])) };
-  return { results, values, optionVariables, userName, isApplied };
+  const codeByPath = collectCode(
+    files,
+    results.flatMap(({ commands }) => commands),
+    values,
+  );
+  return { results, codeByPath, values, optionVariables, userName, isApplied };
 }
 
 /**
@@ -317,41 +308,17 @@ function findOptionOrigin(results: readonly ShellResult[], arg: string): string 
   return command?.origin ?? findAssignmentIn(results, variable[0]);
 }
 
-/**
- * Returns the error for a security option that the files set but the server did not receive, or null. A
- * variable that is used for a client, or by code that did not run, is not reported.
- */
-function findLostOption(
-  results: readonly ShellResult[],
-  optionVariables: readonly string[],
-  settings: Settings,
-): ZabraError | null {
-  // The trace includes overwritten values and subshells. Only Bash has one, and it omits `${name:=value}`.
-  const finalValues = results.flatMap(({ variables }) =>
-    [...variables].map(([name, value]) => ({ name, value, origin: undefined })),
-  );
-  const commands = results.flatMap((result) => result.commands);
-  const isUsedElsewhere = (name: string): boolean => {
-    const ownAssignment = new RegExp(String.raw`\b${name}\+?=(?:"[^"]*"|'[^']*'|[^\s;"'])*`, "g");
-    const code = omitCommandTexts(
-      readAllCode(commands.map(({ file }) => file)),
-      commands.filter(({ text }) => !isClientVariable(text)),
-    );
-    return isReferenced(name, code.replace(ownAssignment, ""));
-  };
-  for (const { name, value, origin } of [...listAssignments(results), ...finalValues]) {
-    const isRead = optionVariables.includes(name);
-    const arg = splitShellArgs(value).find((candidate) => isMissingSecurityOption(candidate, settings));
-    if (arg === undefined || isClientVariable(name) || (!isRead && isUsedElsewhere(name))) continue;
-    return new ZabraError(
-      `${origin ?? findOptionOrigin(results, arg) ?? findAssignmentIn(results, name)}: the server would start without ` +
-        `${arg.split("=")[0]}, because ${isRead ? `${name} is overwritten, set in a subshell, or not set for every way of starting` : `it does not read ${name}`}`,
-      isRead
-        ? `assign the variable only as ${name}="$${name} ...", for both start and start-foreground, ` +
-            "and name its directory with zkServer.sh --config"
-        : "add the option to SERVER_JVMFLAGS instead, or to CLIENT_JVMFLAGS if it is meant for zkCli.sh",
-    );
-  }
+/** Returns the error for a security option that appears in the files but not in the settings, or null. */
+function findLostOption(runs: readonly DirectoryRun[], settings: Settings): ZabraError | null {
+  for (const [path, code] of runs.flatMap(({ codeByPath }) => [...codeByPath]))
+    for (const { 0: option, index } of code.matchAll(/-D[\w.-]+(?![\w.$-])/g))
+      if (isMissingSecurityOption(option, settings) && !WEAKENING_OPTION.test(option))
+        return new ZabraError(
+          `${path} line ${code.slice(0, index).split("\n").length}: the server would start without ${option}, ` +
+            "because this option does not reach SERVER_JVMFLAGS",
+          "to use the option, append it to that variable or set it in zoo.cfg; otherwise remove it, comment " +
+            "it out, or assign it only in CLIENT_JVMFLAGS or in a file that is sourced only if it exists",
+        );
   return null;
 }
 
@@ -366,7 +333,7 @@ function findOverwrittenOption(results: readonly ShellResult[], settings: Settin
     .find(({ text }) => /\b(SERVER_)?JVMFLAGS=/.test(text) && !/\$\{?(SERVER_)?JVMFLAGS/.test(text));
   return new ZabraError(
     `${command?.origin ?? "a start script"}: an assignment overwrites the options from the environment, so ` +
-      `the server would start without ${arg.split("=")[0]}`,
+      `the server would start without ${arg.split(/[=:]/)[0]}`,
     'append to the variable instead, as in SERVER_JVMFLAGS="$SERVER_JVMFLAGS ..."',
   );
 }

@@ -43,22 +43,14 @@ export interface ShellCommand {
   readonly stderr: string;
   /** Whether the command failed where `set -e` would exit, that is, outside a condition. */
   readonly hasFailed: boolean;
-  /** The files that the command executed in a child process. Requires Bash 4.1 or later. */
-  readonly scripts: readonly string[];
-  /** The assignments from this command up to the next one. Requires Bash 4.1 or later. */
-  readonly assignments: readonly ShellAssignment[];
+  readonly directory: string;
+  /** The words of what ran up to the next command, also in subshells. Requires Bash 4.1 or later. */
+  readonly expandedCommands: Trace;
   /** An argument that is an unreadable file or a dangling link. Requires Bash 4.1 or later. */
   readonly unreadableFile: string | undefined;
 }
 
-/** An assignment that the shell ran, also in a subshell or a pipeline. */
-export interface ShellAssignment {
-  readonly origin: string;
-  readonly name: string;
-  /** The expanded value. May contain secrets. */
-  readonly value: string;
-  readonly isArray: boolean;
-}
+type Trace = readonly (readonly string[])[];
 
 export interface ShellResult {
   readonly path: string;
@@ -73,8 +65,8 @@ const nobodyGid = 65534;
 const timeoutMs = 30_000;
 const maxOutputBytes = 64 * bytesPerMebibyte;
 const CONVERTED_PATH = /^\/dev\/fd\/4?8$/;
-/** Starts each entry of the trace with the file and the line, between control characters. */
-const tracePrompt = "+\x1e${BASH_SOURCE-}\x1e${LINENO-}\x1e";
+/** Starts each entry of the trace. Bash repeats the first character in nested commands. */
+const tracePrompt = "+\x1e";
 /** Reads paths and prints those that cannot be read, unless they are known not to exist. */
 const printUnreadablePaths = `while IFS= read -r path; do
   p=$path; case $p in /*) ;; *) p=$PWD/$p ;; esac
@@ -137,44 +129,13 @@ export function runShellFiles(
   );
 }
 
-/** The expanded commands from one record up to the next, including those in subshells. */
-type Trace = readonly { readonly source: string; readonly line: string; readonly text: string }[];
-
-function parseTrace(text: string): Trace {
-  const fields = text.replaceAll(/^\++(?=\p{Cc})/gmu, "").split("\x1e");
-  return fields.flatMap((source, index) =>
-    index % 3 === 1 ? [{ source, line: fields[index + 1], text: fields[index + 2] ?? "" }] : [],
-  );
-}
-
 /** Returns the words of the commands that can name a file. */
-function listCommands(trace: Trace): string[][] {
-  return trace
-    .filter(({ text }) => !/^(set|echo|printf|export) /.test(text))
-    .map(({ text }) => splitShellArgs(text));
-}
-
-function findAssignments(trace: Trace, resolveSource: (source: string) => string): ShellAssignment[] {
-  return trace.flatMap(({ source, line, text }) => {
-    const origin = `${resolveSource(source)} line ${line}`;
-    const isDeclaration = /^(declare|typeset|local) /.test(text);
-    return (isDeclaration ? splitShellArgs(text) : [text]).flatMap((word) => {
-      const [, name, rest = ""] = /^(\w+)\+?=(.*)/s.exec(word) ?? [];
-      if (name === undefined) return [];
-      const value = isDeclaration ? rest : splitShellArgs(rest).join(" ");
-      const isArray = rest.startsWith("(");
-      return [{ origin, name, value: isArray ? value.slice(1, -1) : value, isArray }];
-    });
-  });
-}
-
-/** Returns the programs that a trace names by path, and the scripts that it passes to a shell. */
-function findScripts(trace: Trace, directory: string): string[] {
-  return listCommands(trace).flatMap(([program = "", ...args]) => {
-    const isShell = /(^|\/)(ba|da)?sh$/.test(program);
-    const paths = isShell ? args : /^[^=]*\//.test(program) ? [program] : [];
-    return paths.map((path) => resolve(directory, path));
-  });
+function parseTrace(text: string): Trace {
+  return text
+    .replaceAll(/^\++(?=\p{Cc})/gmu, "")
+    .split("\x1e")
+    .filter((command) => !/^(set|echo|printf|export) /.test(command))
+    .map(splitShellArgs);
 }
 
 /**
@@ -183,9 +144,7 @@ function findScripts(trace: Trace, directory: string): string[] {
  */
 function findUnreadableFiles(traces: readonly Trace[], user: ShellUser | undefined): (string | undefined)[] {
   const pathsByTrace = traces.map((trace) =>
-    listCommands(trace)
-      .flatMap((words) => words.slice(1))
-      .filter((arg) => /^[^-][^=]*$/.test(arg)),
+    trace.flatMap((words) => words.slice(1)).filter((arg) => /^[^-][^=]*$/.test(arg)),
   );
   const paths = new Set(pathsByTrace.flat().filter((arg) => /[./]/.test(arg)));
   if (paths.size === 0 || process.platform === "win32") return [];
@@ -278,16 +237,10 @@ function parseOutput(
     else if (kind === "command") {
       const [source, line, directory = "", text = "", ...output] = fields;
       const stderr = output.filter((_, field) => field % 2 === 0).join("");
-      const resolveSource = (name: string): string =>
-        CONVERTED_PATH.test(name) ? path : resolve(directory, name);
-      const trace = traces.at(index) ?? [];
-      const assignments = findAssignments(
-        trace.filter((entry) => entry.source !== ""),
-        resolveSource,
-      );
-      if (source === "") commands.push({ ...createFileCommand(path, stderr), assignments });
+      const expandedCommands = traces.at(index) ?? [];
+      if (source === "") commands.push({ ...createFileCommand(path, stderr), directory, expandedCommands });
       else {
-        const file = resolveSource(source);
+        const file = CONVERTED_PATH.test(source) ? path : resolve(directory, source);
         commands.push({
           file,
           origin: `${file} line ${findErrorLine(stderr, source) ?? line}`,
@@ -295,8 +248,8 @@ function parseOutput(
           stderr,
           // The last status of a sourced file is also the status of the command that sourced it.
           hasFailed: output[1] === source,
-          scripts: findScripts(trace, directory),
-          assignments,
+          directory,
+          expandedCommands,
           unreadableFile: unreadableFiles.at(index),
         });
       }
@@ -326,8 +279,8 @@ function createFileCommand(file: string, stderr: string): ShellCommand {
     text: "",
     stderr,
     hasFailed: false,
-    scripts: [],
-    assignments: [],
+    directory: "",
+    expandedCommands: [],
     unreadableFile: undefined,
   };
 }

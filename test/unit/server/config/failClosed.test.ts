@@ -66,7 +66,8 @@ describe("the security configuration", function () {
       "after a failed condition for JVM options": `if [ "$(missing-command)" = a ]; then\nJVMFLAGS="$JVMFLAGS -Xss1m"\nfi\n[ -f /missing ] && . /missing\n${assignment}`,
       "in a function": `f() { ${assignment}; }\nf`,
       "before a false condition": `${assignment}\n[ -f /missing ] && . /missing`,
-      "after a condition that is false": `OPTS=-Dzookeeper.enforce.auth.enabled=true\nif false; then JVMFLAGS=$OPTS; fi\n${assignment}`,
+      "after a false condition for skipACL": `if false; then JVMFLAGS=-Dzookeeper.skipACL=yes; fi\n${assignment}`,
+      "after a false condition for an option that is set later": `if false; then ${assignment}; fi\n${assignment}`,
       "after an unrelated failure": `JAVA_HOME=$(missing-command)\nJVMFLAGS="$JVMFLAGS $EXTRA"\n${assignment}`,
       "after a failed ulimit": `ulimit -n 99999999999\nif [ "$A" ]; then JVMFLAGS=-Djute.maxbuffer=1; fi\n${assignment}`,
       "after a search for Java": `export JAVA_HOME=$(dirname $(readlink -f $(command -v missing)))\n. "$ZOOCFGDIR/extra"`,
@@ -89,7 +90,7 @@ describe("the security configuration", function () {
       "after a failure and an unrelated condition": `export J=$(missing-command)\nK=$J/bin\nif [ "$A" ]; then JVMFLAGS=-Djute.maxbuffer=1; fi\n${assignment}`,
       "after a missing program": `V=$(/missing/java -version)\n${assignment}`,
       "after the file opens descriptors": `exec 5>/dev/null 6>&5 7>&5 8>&5 9>&5\n${assignment}`,
-      "next to shared client options": `B=-Dzookeeper.ssl.keyStore.location=/a\nCLIENT_JVMFLAGS="$B"\n${assignment}`,
+      "next to a file with client options": `CLIENT_JVMFLAGS="-Xmx1g\n$(cat "$ZOOCFGDIR/client")"\n${assignment}`,
       "from an array": `A=(-Xmx1g ${option})\nJVMFLAGS="\${A[*]}"`,
       "after an overwritten tuning option": `JVMFLAGS=-Dzookeeper.snapCount=5000\nJVMFLAGS=${option}`,
       "in UTF-16": Buffer.from(`\ufeff${assignment}\r\n`, "utf16le"),
@@ -97,6 +98,7 @@ describe("the security configuration", function () {
     for (const [name, text] of Object.entries(appliedCases))
       it(`is applied ${name}`, () => {
         write("extra", assignment);
+        write("client", "-Dzookeeper.ssl.keyStore.location=/a");
         write("java.env", text);
         expect(load().config.audit.enabled).to.equal(true);
       });
@@ -113,14 +115,23 @@ describe("the security configuration", function () {
       "a failed condition in a variable": `H=$(missing-command)\ncase $H in\na) ${assignment} ;;\nesac`,
       "a failed condition for a return": `missing-command || return\n${assignment}`,
       "an option for start-foreground only": `[ "$1" != start-foreground ] || ${assignment}`,
+      "a false condition": `if false; then ${assignment}; fi`,
+      "a false condition for a variable": `OPTS=${option}\nif false; then JVMFLAGS=$OPTS; fi`,
+      "a return": `[ -z "$PS1" ] && return; ${assignment}`,
+      "the syntax of Windows": `set SERVER_JVMFLAGS=${option}`,
+      "an unused default": `JVMFLAGS=-Xmx1g; JVMFLAGS="\${JVMFLAGS:-${option}}"`,
+      "a function that is not called": `f() { ${assignment}; }`,
+      "an assignment for one command": `JVMFLAGS=${option} true`,
+      "client options in another variable": `B=${password}\nCLIENT_JVMFLAGS="$B"`,
+      "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
+      "a password from a missing command":
+        'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
       "a misspelled source command": 'soruce "$ZOOCFGDIR/extra"',
       "a misspelled source command in an if": 'if true; then soruce "$ZOOCFGDIR/extra"; fi',
       "a missing sourced file": ". /missing",
       "a failed cd": "cd /missing\n[ -f ./extra ] && . ./extra",
       "a failed cd in a condition": "cd /missing && . ./extra",
       "a file that is not executable": '"$ZOOCFGDIR/extra"',
-      "an executed file": 'cd "$ZOOCFGDIR"; chmod +x extra; ./extra',
-      "a file that is passed to a shell": 'bash "$(dirname "$ZOOCFG")/extra"',
       "options from a missing file": 'export JVMFLAGS="$(cat /missing | tr a b)"',
       "variables from a missing file": "export $(cat /missing)",
       "variables from a missing command": 'eval "$(missing-command)"',
@@ -156,7 +167,6 @@ describe("the security configuration", function () {
       "an overwritten export": `export JVMFLAGS="-Xmx1g\t${password}"\nJVMFLAGS=-Xmx1g`,
       "an array of options": `SERVER_JVMFLAGS=(-Xmx1g ${password})`,
       "an option in a pipeline": `echo ${password} | while read -r o; do JVMFLAGS="$JVMFLAGS $o"; done\nJVMFLAGS="$JVMFLAGS -Xmx1g"`,
-      "a tuning option in a subshell": "(JVMFLAGS=-Dzookeeper.snapCount=5000)",
       "an invalid value": 'JVMFLAGS="-Dzookeeper.audit.enable=yes"\nJVMFLAGS="$JVMFLAGS -Xmx1g"',
     };
     for (const [name, text] of Object.entries(rejectedCases))
@@ -247,6 +257,8 @@ describe("the security configuration", function () {
       'for option in $(cat "$F"); do JVMFLAGS="$JVMFLAGS $option"; done',
       '. "$ZOOCFGDIR/$(missing-hostname).env"',
       'A=$(missing-vault); JVMFLAGS="-Xmx1g $A"',
+      'for option in $(missing-vault); do JVMFLAGS="$JVMFLAGS $option"; done',
+      "if missing-command; then JVMFLAGS=$(vault); fi",
     ])
       it(`prevents startup if the options cannot be obtained in ${text}`, () => {
         writeWithUnreadableFile("locked", text);
@@ -260,7 +272,7 @@ describe("the security configuration", function () {
       for (const [input, subcommand] of [
         [{ isReadOnly: true }, "status"],
         [{ isMonitoring: true }, "status"],
-        [{}, "start-foreground"],
+        [{}, "start"],
       ] as const) {
         load(input);
         expect(readFileSync(join(dir, "ran"), "utf8")).to.equal(`12345 65534 ${subcommand}\n`);
@@ -295,11 +307,42 @@ describe("the security configuration", function () {
       expect(load({ env: { ZABRA_ENV_FILES: dir } }).config.audit.enabled).to.equal(true);
     });
 
-    it("prevents startup if a file is sourced in a subshell", () => {
-      const path = write("extra", assignment);
-      write("java.env", `( . ${path} )`);
-      expect(getError()).to.include(`${path} line 1:`);
+    for (const text of [
+      '( . "$ZOOCFGDIR/extra" )',
+      'cd "$ZOOCFGDIR"; chmod +x extra; ./extra',
+      'bash "$(dirname "$ZOOCFG")/extra"',
+      'return\n. "$ZOOCFGDIR/extra"',
+      'if false; then . "$(dirname "${BASH_SOURCE[0]}")/extra"; fi',
+      "[ -f ./extra ] && . ./extra",
+      'A=$(<"$ZOOCFGDIR/extra")',
+      'for f in "$ZOOCFGDIR"/ext*; do cat "$f" | while read -r o; do JVMFLAGS=$o; done; done',
+    ])
+      it(`prevents startup if the option of another file is not applied by ${JSON.stringify(text)}`, () => {
+        const path = write("extra", `# ${option}\n${assignment}`);
+        write("java.env", text);
+        expect(getError()).to.include(`${path} line 2: the server would start without`);
+      });
+
+    it("may have an option that is not applied if zoo.cfg has the setting", () => {
+      write("java.env", `if false; then ${assignment}; fi`);
+      expect(getError({}, "audit.enable=false")).to.equal("started");
     });
+
+    it("is not reported as lost by monitoring if it is set only for a start", () => {
+      write("java.env", `case $1 in start*) ${assignment} ;; esac`);
+      expect(load({ isMonitoring: true }).warnings.join()).not.to.include("java.env");
+    });
+
+    for (const separator of [" ", "= ", "=abc ", "=abc -", ":", ": "])
+      it(`does not print a password after ${JSON.stringify(separator)}`, () => {
+        const options = password.replace("=", separator);
+        const fromEnvironment = load({ isReadOnly: true, env: { JVMFLAGS: options } }).warnings.join();
+        expect(fromEnvironment)
+          .to.match(/word 2|password:…/)
+          .and.not.include("hunter2");
+        write("java.env", `JVMFLAGS="${options}"`);
+        expect(getError() + load({ isReadOnly: true }).warnings.join()).not.to.include("hunter2");
+      });
 
     it("names the line in a sourced file", () => {
       const path = write("extra", "\n\nJVMFLAGS=-Dzookeeper.audit.enable=1");

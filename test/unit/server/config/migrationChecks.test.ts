@@ -197,7 +197,8 @@ describe("migration checks", () => {
       it(`is detected if the script loads it with ${JSON.stringify(line)}`, () => {
         writeTextFile("conf/extra", authOption);
         writeTextFile("conf/nested", ". $ZOOCFGDIR/nested\n. $ZOOCFGDIR/extra");
-        writeTextFile("conf/java.env", `ZK_AUTH="${authOption}"\n[ -z "$DEBUG" ] || echo "$ZK_AUTH"`);
+        // A literal option would already stop startup when java.env is loaded.
+        writeTextFile("conf/java.env", `PROPERTY=${authOption.slice(2)}\nZK_AUTH="-D$PROPERTY"`);
         writeTextFile("bin-apache/zkServer.sh", line);
         expect(checkScripts).to.throw(missingOptionPattern);
         expect(checkScripts("enforce.auth.enabled=false")).to.equal("");

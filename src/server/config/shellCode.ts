@@ -1,0 +1,82 @@
+// Collects the text of options files such as java.env, and of the files that they source or read.
+import { statSync } from "node:fs";
+import { basename, dirname, isAbsolute, resolve } from "node:path";
+import { splitShellArgs } from "../../node/shellQuote.ts";
+import { readTextFile } from "../../node/textFile.ts";
+import { bytesPerMebibyte } from "../../util/byteSizes.ts";
+import type { Environment } from "./settingsStore.ts";
+import type { ShellCommand, ShellFile } from "./shellEvaluation.ts";
+
+export const SUBSTITUTING_ASSIGNMENT =
+  /^(?:(?:export|local|readonly|declare)(?: -\w+)* )?\w+\+?=.*(?:\$\(|`)/s;
+const READERS = String.raw`\.|source|(?:ba|da)?sh|cat|grep|sed|awk|head`;
+const READER_NAME = new RegExp(`^(?:${READERS})$`);
+/** Matches a command or a redirection that reads files, and captures its arguments. */
+const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(?:${READERS})[ \t]|<)([^;&|<>\n]+)`, "g");
+const CLIENT_NAME = String.raw`(?:\w*_)?(?:ZK)?(?:CLIENT|CLI)(?:_\w*)?`;
+const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`, "i");
+const CLIENT_ASSIGNMENT = new RegExp(
+  String.raw`(?<![\w.-])${CLIENT_NAME}[+:]?=(?:"[^"]*"|'[^']*'|\([^)]*\)|\\\n|[^\s;"'])*`,
+  "gi",
+);
+
+/** Returns true for the name of a variable that is meant for clients, or for an assignment to it. */
+export function isClientVariable(text: string): boolean {
+  return CLIENT_VARIABLE.test(text);
+}
+
+/**
+ * Returns each file's code without comments and assignments for clients. The line numbers are unchanged. An
+ * existing file is included even if the command that reads it did not run.
+ */
+export function collectCode(
+  files: readonly ShellFile[],
+  commands: readonly ShellCommand[],
+  values: Environment,
+): Map<string, string> {
+  const codeByPath = new Map<string, string>();
+  // The loop also visits the paths that it adds.
+  const paths = new Set([...files.map(({ path }) => path), ...commands.flatMap(listInputFiles)]);
+  for (const path of paths) {
+    const code = (files.find((file) => file.path === path)?.convertedText ?? readScript(path))
+      .replace(/("[^"\n]*"|'[^'\n]*')|(?<!\S)#.*/g, "$1")
+      .replace(CLIENT_ASSIGNMENT, (text) => text.replace(/.+/g, ""));
+    if (code === "") continue;
+    codeByPath.set(path, code);
+    for (const [, args] of code.matchAll(READ_COMMAND))
+      for (const arg of splitShellArgs(args)) {
+        const name = expandVariables(arg, values).replace(/[)`"]+$/, "");
+        // A directory that only the shell can compute is usually the script's own.
+        paths.add(resolve(dirname(path), !isAbsolute(name) && /[$`]/.test(name) ? basename(name) : name));
+      }
+  }
+  return codeByPath;
+}
+
+/** Replaces the variables that have a value. */
+function expandVariables(text: string, values: Environment): string {
+  return text.replace(
+    /\$(\w+)|\$\{(\w+)\}/g,
+    (match, bareName?: string, bracedName?: string) => values[bareName ?? bracedName ?? ""] ?? match,
+  );
+}
+
+/** Includes executed scripts, which cannot set the caller's variables, unless their output is assigned. */
+function listInputFiles({ file, text, directory, expandedCommands }: ShellCommand): string[] {
+  const names = expandedCommands.flatMap(([program = "", ...args]) => {
+    if (READER_NAME.test(basename(program))) return args;
+    return /^[^=]*\//.test(program) && !SUBSTITUTING_ASSIGNMENT.test(text) ? [program] : [];
+  });
+  return [file, ...(isClientVariable(text) ? [] : names.map((name) => resolve(directory, name)))];
+}
+
+/** Returns "" if the file is not a readable script. */
+function readScript(path: string): string {
+  try {
+    const stats = statSync(path);
+    // Files in /proc report no size, and some of them block.
+    return stats.isFile() && stats.size > 0 && stats.size <= bytesPerMebibyte ? readTextFile(path) : "";
+  } catch {
+    return "";
+  }
+}
