@@ -198,6 +198,7 @@ export async function reconcile(
   await summary.newParentAcls.check(zk);
   if (!skipConfirmation && !(await confirm("no changes were made"))) return ExitCode.UNEXPECTED_ERROR;
   const confirmedChanges = new ConfirmedChanges();
+  const [previewedZnodes, previewedKeptPaths] = [currentZnodes, summary.keptPaths];
   const guard =
     options.shouldGuardPreview === true ? new PreviewGuard(currentZnodes, summary.keptPaths) : null;
   let quotaHeadroomState: "enough" | "needed" | "made" = "enough";
@@ -262,7 +263,10 @@ export async function reconcile(
   } finally {
     if (restrictedAcls.size > 0) print(formatRestrictedAclWarning([...restrictedAcls.values()]));
   }
-  print("done");
+  const droppedDeletions = [...summary.keptPaths]
+    .filter((path) => previewedZnodes.has(path) && !previewedKeptPaths.has(path))
+    .map((path): Change => ({ kind: "kept", path }));
+  print(["done", ...(await ChangeSummary.from(droppedDeletions)).formatLines()].join(", except that "));
   return ExitCode.EXECUTION_FINISHED;
 }
 

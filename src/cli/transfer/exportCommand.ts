@@ -33,7 +33,7 @@ export async function runExport({ values, positionals, tokens }: ArgumentsOf<"ex
   const connectionArgs = toConnectionArgs(tokens);
   const { logs, output: outputPath, stable: isStable } = values;
   const [location] = positionals;
-  const chroot = location === undefined ? parseChroot(connectionArgs) : "";
+  const chroot = parseChroot(connectionArgs);
   const path = parsePathOption(values.path, chroot);
   const target = parseRecoveryTarget(values.zxid, values.time);
   if (location === undefined && (target ?? logs) !== undefined)
@@ -58,7 +58,7 @@ export async function runExport({ values, positionals, tokens }: ArgumentsOf<"ex
   if (skippedZnodesMessage === null) return ExitCode.EXECUTION_FINISHED;
   process.stderr.write(skippedZnodesMessage);
   if (location === undefined && !isStable)
-    process.stderr.write(`${formatZnodeTypeWarning(connectionArgs, path, outputPath)}\n`);
+    process.stderr.write(`${formatZnodeTypeWarning(connectionArgs, values.path, outputPath)}\n`);
   return ExitCode.EXECUTION_FINISHED;
 }
 
@@ -71,8 +71,10 @@ function formatZnodeTypeWarning(
   path: string,
   outputPath: string | undefined,
 ): string {
-  const host = parseConnectStringOrSrv(server).servers.at(0)?.host ?? "<server>";
+  const { servers, chroot } = parseConnectStringOrSrv(server);
+  const host = servers.at(0)?.host ?? "<server>";
   const args = [`http://${formatHostPort(host, 8080)}`];
+  if (chroot !== "") args.push("--server", quoteShellArg(server));
   if (path !== "/") args.push("--path", quoteShellArg(path));
   if (outputPath !== undefined) args.push("--output", quoteShellArg(outputPath));
   args.push(

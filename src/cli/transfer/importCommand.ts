@@ -10,10 +10,13 @@ import {
 } from "../../client/subtree/jsonLinesFormat.ts";
 import { JsonValueSplitter } from "../../client/subtree/jsonValues.ts";
 import { createZnodeSource, readChildNames, walkTree, type Znode } from "../../client/subtree/znodeSource.ts";
+import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { containerOwner, encodeTtlOwner } from "../../core/tree/znode/ephemeralOwner.ts";
 import { createFileError, createTextDecoder } from "../../node/textFile.ts";
+import { requireHeadroomBytes } from "../../server/runtime/limits/loadMonitor.ts";
+import { collectGarbage, getHeapUsage } from "../../server/runtime/limits/memoryMonitor.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
@@ -21,6 +24,7 @@ import { LargeSet } from "../../util/largeCollections.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { getChildPath } from "../../util/znodePaths.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
+import { findDigestProblem } from "../arguments/digestAcl.ts";
 import { toConnectionArgs } from "../connection/options.ts";
 import { createTree } from "../storedData/snapshotLoader.ts";
 import { formatCount, printMessage, setProgress, withProgress } from "../terminal/progress.ts";
@@ -33,7 +37,8 @@ import {
   openInterruptibleConnection,
 } from "./interruption.ts";
 import { parseChroot, parseMaxSequenceSkips } from "./options.ts";
-import { readServerTree, type ChildFilter } from "./readServerTree.ts";
+import { readIdentities, readServerTree, type ChildFilter } from "./readServerTree.ts";
+import { findRequestLimit } from "./requestLimit.ts";
 import { formatChange } from "./valueDiff.ts";
 import { writeOutput } from "./writeOutput.ts";
 
@@ -74,8 +79,10 @@ export async function parseImportFile(
   };
   try {
     const source: AsyncIterable<Buffer> = file === "-" ? process.stdin : createReadStream(file);
-    for await (const chunk of decompressIfGzipped(displayName, source))
+    for await (const chunk of decompressIfGzipped(displayName, source)) {
       addValues((splitter ??= new JsonValueSplitter(createTextDecoder(chunk, { fatal: true }))).push(chunk));
+      checkMemory(displayName, valueCount);
+    }
     addValues(splitter?.end() ?? []);
   } catch (error) {
     if (error instanceof ZabraError) throw error;
@@ -99,7 +106,7 @@ export async function parseImportFile(
     throw otherErrors.length > 0
       ? new ZabraError("no changes were made", "fix the lines above and try again")
       : new ZabraError(firstError, "No changes were made");
-  const desiredState = builder.toDesiredState(tree);
+  const desiredState = { ...builder.toDesiredState(tree), shouldRejectEphemerals: true };
   if (!shouldPrune) return desiredState;
   // A pipe ends normally even if the command that writes to it fails halfway.
   if (splitter?.hasBareValues === true && !(file === "-" ? fstatSync(0) : statSync(file)).isFile())
@@ -108,6 +115,18 @@ export async function parseImportFile(
       "pass a regular file, or a JSON array such as the output of zabra export --stable",
     );
   return { ...desiredState, prunedRoots: findPrunedRoots(desiredState) };
+}
+
+/** Throws if the input is about to exhaust the memory or the heap. Leaves heap for the comparison. */
+function checkMemory(displayName: string, znodeCount: number): void {
+  requireHeadroomBytes(znodeCount);
+  if (getHeapUsage().used < 0.75 * getHeapUsage().limit) return;
+  collectGarbage();
+  const { name, used, limit } = getHeapUsage();
+  if (used > 0.6 * limit)
+    throw new ZabraError(`${displayName} does not fit in ${name}`, "No changes were made", {
+      code: "NO_MEMORY",
+    });
 }
 
 /** Returns the topmost znodes that the file lists, outside /zookeeper. */
@@ -128,9 +147,16 @@ function findPrunedRoots({ tree, isAncestorOnly }: DesiredState<Tree>): string[]
 }
 
 function createZnodeSink(tree: Tree): ZnodeStore {
+  let warningCount = 0;
   return {
     has: (path) => tree.find(path) !== noNode,
     put(path, znode) {
+      // Not an error, because a server accepts such an entry, and an export then contains it.
+      const problem = findDigestProblem(znode.acl);
+      if (problem !== null && warningCount++ < maxReportedErrors)
+        printMessage(
+          escapeInvisible(`warning: ${path}: ${problem.reason}, so it admits nobody; ${problem.hint}`),
+        );
       const treePath = path === "/" ? "" : path;
       const acl = znode.acl.length === 0 ? null : znode.acl;
       if (acl !== null && tree.find(treePath) !== noNode) {
@@ -198,6 +224,7 @@ function createImportFilter({ tree, prunedRoots }: DesiredState<Tree>): ChildFil
 
 /** Prints the diff on stdout and its summary on stderr. Resolves with the exit code. */
 async function printDryRun(
+  zk: ZooKeeper,
   desiredState: DesiredState<Tree>,
   currentTree: Tree,
   signal: AbortSignal,
@@ -205,6 +232,7 @@ async function printDryRun(
   const desiredZnodes = { ...desiredState, tree: createZnodeSource(desiredState.tree) };
   const currentZnodes = createZnodeSource(currentTree);
   const summary = await ChangeSummary.from(diffTrees(desiredZnodes, currentZnodes), signal);
+  if (!summary.isEmpty) await findRequestLimit(zk, summary.requestSizes);
   function* generateLines(): Generator<string, undefined> {
     for (const change of summary.cachedChanges ?? diffTrees(desiredZnodes, currentZnodes))
       yield formatChange(change, currentZnodes);
@@ -239,18 +267,23 @@ export async function runImport({ values, positionals, tokens }: ArgumentsOf<"im
     );
   };
   try {
+    const identities = await awaitReadOnlyStep(readIdentities(zk), signal);
     if (values.dryRun)
       return await awaitReadOnlyStep(
-        readTree().then((tree) => printDryRun(desiredState, tree, signal)),
+        readTree().then((tree) => printDryRun(zk, { ...desiredState, identities }, tree, signal)),
         signal,
       );
-    return await reconcile(zk, desiredState, {
-      skipConfirmation: values.yes,
-      shouldGuardPreview: true,
-      maxSequenceSkips,
-      signal,
-      readTree,
-    });
+    return await reconcile(
+      zk,
+      { ...desiredState, identities },
+      {
+        skipConfirmation: values.yes,
+        shouldGuardPreview: true,
+        maxSequenceSkips,
+        signal,
+        readTree,
+      },
+    );
   } finally {
     await closeConnection(zk);
   }

@@ -1,6 +1,6 @@
 import { Perms } from "../../../protocol/flags.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
-import { creatorAllEntry, openAcl } from "../../client/subtree/batchOps.ts";
+import { creatorAllEntry, noAccessEntry, openAcl } from "../../client/subtree/batchOps.ts";
 import type { Change } from "../../client/subtree/diff.ts";
 import type { ZnodeSource } from "../../client/subtree/znodeSource.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
@@ -11,9 +11,6 @@ import { formatCount } from "../terminal/progress.ts";
 import { readIdentities } from "./readServerTree.ts";
 
 export type AclChange = Extract<Change, { kind: "acl" }>;
-
-/** An ACL entry that grants nothing. Used in place of an empty ACL, which servers reject. */
-const noAccessEntry: ACL = { perms: 0, id: { scheme: "world", id: "anyone" } };
 
 /**
  * Returns the interim ACLs that apply to existing znodes until their final ACLs are set. An interim ACL

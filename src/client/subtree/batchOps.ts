@@ -25,6 +25,9 @@ export function getEffectiveAcl(acl: readonly ACL[]): readonly ACL[] {
 /** Grants all permissions to the identities with which the session has authenticated. */
 export const creatorAllEntry: ACL = { perms: 31, id: { scheme: "auth", id: "" } };
 
+/** An ACL entry that grants nothing. Used in place of an empty ACL, which servers reject. */
+export const noAccessEntry: ACL = { perms: 0, id: { scheme: "world", id: "anyone" } };
+
 const anyVersion = -1;
 
 export function buildSetOp(path: string, data: Uint8Array | null): MultiRequestOp {

@@ -4,6 +4,8 @@ import type { ACL } from "../../../protocol/records/client.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
 import { isSameAcl } from "../../core/auth/aclFormat.ts";
 import { limitNodeName, StatsTrack } from "../../core/tree/quota/statsTrack.ts";
+import { LargeMap } from "../../util/largeCollections.ts";
+import { ZabraError } from "../../util/zabraError.ts";
 import { getAncestorPaths, getChildPath, getParentPath } from "../../util/znodePaths.ts";
 import {
   buildCreateOp,
@@ -11,9 +13,12 @@ import {
   buildDeleteOp,
   estimateOpBytes,
   getEffectiveAcl,
+  noAccessEntry,
+  openAcl,
   opOverheadBytes,
   type OpGroup,
 } from "./batchOps.ts";
+import { matchesStoredAcl, type Identities } from "./storedAcl.ts";
 import {
   builtinPaths,
   isQuotaPath,
@@ -24,6 +29,7 @@ import {
 } from "./systemPaths.ts";
 import {
   computeSequenceAfterChild,
+  isRedactedAcl,
   isSameData,
   walkZnodes,
   type Znode,
@@ -53,6 +59,10 @@ export interface DesiredState<Source = ZnodeSource> {
    * Returns the fields that an existing znode keeps regardless of `tree`. If absent, no fields are preserved.
    */
   readonly getPreservedFields?: (path: string) => readonly PreservedField[];
+  /** If set, an ACL is up to date if the server would store it that way for these identities. */
+  readonly identities?: Identities;
+  /** Whether to throw a `ZabraError` if a desired znode exists as an ephemeral znode. */
+  readonly shouldRejectEphemerals?: boolean;
 }
 
 /** A change needed to reach the desired state, or a report of a difference that cannot be reconciled. */
@@ -112,8 +122,14 @@ export function* diffTrees(desired: DesiredState, current: ZnodeSource): Generat
   const isExcluded = (znodePath: string): boolean =>
     isServerManaged(znodePath) || (isQuotaPath(znodePath) && !isQuotaPath(path));
   let visitedCount = 0;
+  const inheritedAcls = new LargeMap<string, readonly ACL[]>();
   for (const [znodePath, znode] of walkZnodes(tree, path, isExcluded)) {
-    yield* planZnode(desired, current, znodePath, znode);
+    yield* planZnode(
+      desired,
+      current,
+      znodePath,
+      inheritAcl(desired, current, znodePath, znode, inheritedAcls),
+    );
     if (++visitedCount % znodesPerPause === 0) yield pauseMarker;
   }
   // Create quotas last, so that a quota cannot block the creation of a subtree that exceeds it.
@@ -122,6 +138,47 @@ export function* diffTrees(desired: DesiredState, current: ZnodeSource): Generat
   for (const ancestor of getAncestorPaths(quotaPath)) yield* planAncestor(desired, current, ancestor, null);
   for (const [znodePath, znode] of walkZnodes(tree, quotaPath))
     if (!isQuotaIncrease(current, znodePath, znode)) yield* planZnode(desired, current, znodePath, znode);
+}
+
+/**
+ * Returns the znode with the ACL that it gets if it is new. A znode that keeps a restricted ACL because the
+ * file specifies none passes that ACL on to new descendants without one, which would otherwise be open.
+ *
+ * @param inheritedAcls The ACLs that the znodes visited so far pass on. Receives this znode's ACL.
+ */
+function inheritAcl(
+  desired: DesiredState,
+  current: ZnodeSource,
+  path: string,
+  znode: Znode,
+  inheritedAcls: LargeMap<string, readonly ACL[]>,
+): Znode {
+  if (desired.getPreservedFields?.(path).includes("acl") !== true) return znode;
+  const parentAcl = path === "/" ? undefined : inheritedAcls.get(getParentPath(path));
+  if (parentAcl === undefined && desired.isAncestorOnly(path)) return znode;
+  const newAcl = getEffectiveAcl(parentAcl ?? znode.acl);
+  const existingAcl = current.get(path)?.acl;
+  const acl = existingAcl === undefined || isLockedAcl(existingAcl, newAcl) ? newAcl : existingAcl;
+  if (!isSameAcl(getEffectiveAcl(acl), openAcl)) inheritedAcls.set(path, acl);
+  if (existingAcl === undefined && isRedactedAcl(acl))
+    throw new ZabraError(
+      `${path} cannot inherit its parent's ACL, which the server redacted; specify its acl`,
+    );
+  return { ...znode, acl: newAcl };
+}
+
+/**
+ * Returns the temporary ACL of a new znode, under which only a superuser can create children. The last entry
+ * grants nothing, and lets a resumed import tell this ACL from a read-only ACL that it must preserve.
+ */
+function toLockedAcl(acl: readonly ACL[]): ACL[] {
+  return [...acl.map(({ perms, id }) => ({ perms: perms & Perms.READ, id })), noAccessEntry];
+}
+
+function isLockedAcl(existingAcl: readonly ACL[], finalAcl: readonly ACL[]): boolean {
+  return (
+    existingAcl.some(({ perms }) => perms === 0) && matchesStoredAcl(existingAcl, toLockedAcl(finalAcl), [])
+  );
 }
 
 function getQuotaPath(path: string): string {
@@ -221,16 +278,23 @@ function* planZnode(
     yield* planSequenceAdvance(desired, current, path, znode.created, 0);
     return;
   }
-  if (!isAncestorOnly) yield* diffZnode(path, znode, existingZnode, desired.getPreservedFields?.(path) ?? []);
+  if (desired.shouldRejectEphemerals === true && existingZnode.kind === "normal")
+    throw new ZabraError(
+      `${path} is an ephemeral znode of session 0x${existingZnode.session.toString(16)}, and will be deleted with that session`,
+      "remove it from the file, or stop the client that owns it",
+      { code: "FAILED" },
+    );
+  if (!isAncestorOnly) yield* diffZnode(desired, path, znode, existingZnode);
   yield* planSequenceAdvance(desired, current, path, znode.created, existingZnode.created);
 }
 
 function* diffZnode(
+  { getPreservedFields, identities }: DesiredState,
   path: string,
   znode: Znode,
   existingZnode: Znode,
-  preservedFields: readonly PreservedField[],
 ): Generator<Change, undefined> {
+  const preservedFields = getPreservedFields?.(path) ?? [];
   if (znode.kind !== "void" && existingZnode.kind === "void") yield { kind: "unseen", path };
   if (
     !preservedFields.includes("data") &&
@@ -238,11 +302,15 @@ function* diffZnode(
     !isSameData(existingZnode.data, znode.data)
   )
     yield { kind: "set", path, data: znode.data, version: existingZnode.version };
+  const [existingAcl, acl] = [getEffectiveAcl(existingZnode.acl), getEffectiveAcl(znode.acl)];
+  if (isSameAcl(existingAcl, acl) || (preservedFields.includes("acl") && !isLockedAcl(existingAcl, acl)))
+    return;
   if (
-    !preservedFields.includes("acl") &&
-    !isSameAcl(getEffectiveAcl(existingZnode.acl), getEffectiveAcl(znode.acl))
+    identities === undefined ||
+    isRedactedAcl(existingAcl) ||
+    !matchesStoredAcl(existingAcl, acl, identities)
   )
-    yield { kind: "acl", path, acl: getEffectiveAcl(znode.acl), version: existingZnode.aversion };
+    yield { kind: "acl", path, acl, version: existingZnode.aversion };
 }
 
 /**
@@ -381,11 +449,7 @@ function* generateSequenceSkipOps(
   if (pendingCreate !== null) {
     const isLocked = inlineCount < count && onLock !== null;
     if (isLocked) onLock(path, getEffectiveAcl(pendingCreate.znode.acl));
-    // The temporary ACL keeps only the read permissions of the final ACL, so only a superuser can create
-    // children.
-    const acl = isLocked
-      ? getEffectiveAcl(pendingCreate.znode.acl).map(({ perms, id }) => ({ perms: perms & Perms.READ, id }))
-      : undefined;
+    const acl = isLocked ? toLockedAcl(getEffectiveAcl(pendingCreate.znode.acl)) : undefined;
     // Clients must not see the new znode before its sequence number is correct.
     if (inlineCount === 0) yield* generateCreateOps(pendingCreate, maxRequestBytes, acl);
     else yield [toCreateOp(pendingCreate, acl), ...Array.from({ length: inlineCount }, () => skipOps).flat()];

@@ -3,6 +3,7 @@ import { formatPerms, isSameAcl, parsePermLetter } from "../../core/auth/aclForm
 import { limitNodeName, statNodeName } from "../../core/tree/quota/statsTrack.ts";
 import { maxTtlMs } from "../../core/tree/znode/ephemeralOwner.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
+import { LargeMap, LargeSet } from "../../util/largeCollections.ts";
 import { getChildPath, getParentPath, isValidPath } from "../../util/znodePaths.ts";
 import { toClientPath } from "../chroot.ts";
 import { openAcl } from "./batchOps.ts";
@@ -34,13 +35,16 @@ export interface ZnodeStore {
   put(path: string, znode: Znode): void;
 }
 
+const aclOnly: readonly PreservedField[] = ["acl"];
+
 /** Builds a tree from the lines of an export, in file order. */
 export class ImportTreeBuilder {
   readonly #store: ZnodeStore;
   readonly #codec: ByteCodec;
   /** Paths that exist only as ancestors and have no line in the import file. */
-  readonly #implicitPaths = new Set(builtinPaths);
-  readonly #preservedFields = new Map<string, readonly PreservedField[]>();
+  readonly #implicitPaths = new LargeSet<string>();
+  /** Has no entry for the most common line, which has data and no ACL. */
+  readonly #preservedFields = new LargeMap<string, readonly PreservedField[]>();
 
   readonly #chroot: string;
 
@@ -49,6 +53,7 @@ export class ImportTreeBuilder {
     this.#chroot = chroot;
     this.#store = store;
     this.#codec = codec;
+    for (const path of builtinPaths) this.#implicitPaths.add(path);
   }
 
   /**
@@ -57,7 +62,7 @@ export class ImportTreeBuilder {
   add(line: string): void {
     const znodeLine = parseLine(line, this.#codec);
     const { data, acl, isContainer, ttlMs, nextSequence, preservedFields } = znodeLine;
-    if (this.#chroot !== "" && isQuotaPath(znodeLine.path))
+    if (this.#chroot !== "" && isQuotaPath(znodeLine.path) && znodeLine.path.endsWith(`/${limitNodeName}`))
       throw new InvalidLineError("a quota cannot be imported under a chroot; remove this line");
     const path = znodeLine.path === "/" ? this.#chroot || "/" : this.#chroot + znodeLine.path;
     if (isServerManaged(path) || isQuotaStatsPath(path))
@@ -68,7 +73,7 @@ export class ImportTreeBuilder {
     if (exists && !builtinPaths.has(path))
       throw new InvalidLineError(`${path} must precede its descendants; move this line up`);
     this.#ensureAncestors(getParentPath(path));
-    if (preservedFields.length > 0) this.#preservedFields.set(path, preservedFields);
+    if (preservedFields !== aclOnly) this.#preservedFields.set(path, preservedFields);
     this.#implicitPaths.delete(path);
     const kind = exists ? "void" : isContainer ? "container" : ttlMs === 0 ? "void" : "ttl";
     this.#store.put(path, { ...emptyZnode, data, acl, kind, ttlMs, created: nextSequence });
@@ -93,7 +98,7 @@ export class ImportTreeBuilder {
       path: this.#chroot || "/",
       shouldPrune: false,
       isAncestorOnly: (path) => this.#implicitPaths.has(path),
-      getPreservedFields: (path) => this.#preservedFields.get(path) ?? [],
+      getPreservedFields: (path) => this.#preservedFields.get(path) ?? aclOnly,
     };
   }
 }
@@ -164,10 +169,7 @@ export interface ZnodeLine {
    * children in the export.
    */
   readonly nextSequence: number;
-  /**
-   * The fields to preserve if the znode already exists. A line without data changes only the fields that it
-   * specifies.
-   */
+  /** The fields that the line omits, and that an existing znode therefore keeps. */
   readonly preservedFields: readonly PreservedField[];
 }
 
@@ -260,15 +262,19 @@ export function parseLine(line: string, codec: ByteCodec): ZnodeLine {
   if ([data, acl].flat().some((text) => typeof text === "string" && /\p{Cs}/u.test(text)))
     throw new InvalidLineError("a lone surrogate is not valid text; complete the \\u pair, or use base64");
   const isPartial = data === undefined && base64 === undefined;
-  return {
+  const znodeLine: ZnodeLine = {
     path,
     data: parseData(fields, codec),
     acl: parseAcl(acl),
     isContainer: container,
     ttlMs,
     nextSequence: next,
-    preservedFields: !isPartial ? [] : acl === undefined ? ["data", "acl"] : ["data"],
+    preservedFields: acl === undefined ? (isPartial ? ["data", "acl"] : aclOnly) : isPartial ? ["data"] : [],
   };
+  // JSON.parse keeps only the last value of a repeated field. Each field has one colon outside strings.
+  if (line.replace(/\\./g, "").replace(/"[^"]*"|[^":]+/g, "").length > Object.keys(fields).length)
+    throw new InvalidLineError("a field appears twice; write one object for each znode");
+  return znodeLine;
 }
 
 function isIntegerUpTo(value: unknown, max: number): value is number {
@@ -316,6 +322,9 @@ export function parseAclEntry(text: string): ACL | null {
 
 /** Quotes and truncates a value for use in a message. */
 function quoteValue(value: unknown): string {
-  const text = typeof value === "string" ? value : (JSON.stringify(value) ?? "missing");
+  let valueCount = 0;
+  // Skip what would be truncated, because deep nesting would overflow the stack.
+  const skipExcess = (_key: string, nested: unknown): unknown => (++valueCount > 60 ? null : nested);
+  const text = typeof value === "string" ? value : (JSON.stringify(value, skipExcess) ?? "missing");
   return escapeInvisible(JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text));
 }

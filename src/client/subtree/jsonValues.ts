@@ -1,7 +1,7 @@
 import { InvalidLineError } from "./jsonLinesFormat.ts";
 
-/** Maximum length of one value. Escaping can make the default maximum of 1 MB six times as long. */
-const maxValueLength = 64 * 1024 * 1024;
+/** Maximum UTF-16 length of one value. Escaping can make the default maximum of 1 MB six times as long. */
+const maxValueLength = 64_000_000;
 
 /**
  * Splits a stream into the JSON values that it contains, one after another or in arrays. `JSON.parse`
@@ -19,6 +19,7 @@ export class JsonValueSplitter {
   #depth = 0;
   #state: "between" | "object" | "string" | "escape" | "other" = "between";
   #isInArray = false;
+  #needsComma = false;
 
   /** @param decoder Must throw for undecodable bytes. */
   constructor(decoder: { decode(bytes: Uint8Array, options: { stream: boolean }): string }) {
@@ -57,9 +58,14 @@ export class JsonValueSplitter {
     for (let i = 0; i < text.length; i++) {
       const char = text[i];
       if (this.#state === "between") {
-        if (char === (this.#isInArray ? "]" : "[")) this.#isInArray = !this.#isInArray;
-        else if (char.trim() !== "" && !(char === "," && this.#isInArray)) {
+        if (char === (this.#isInArray ? "]" : "["))
+          [this.#isInArray, this.#needsComma] = [!this.#isInArray, false];
+        else if (char === "," && this.#needsComma) this.#needsComma = false;
+        else if (char.trim() !== "") {
           [start, this.#depth, this.lineNumber] = [i, 1, this.#currentLine];
+          if (this.#isInArray && (this.#needsComma || char === ","))
+            throw new InvalidLineError("separate the elements of the array with exactly one comma");
+          this.#needsComma = this.#isInArray && char === "{";
           this.hasBareValues ||= !this.#isInArray;
           this.#state = char === "{" ? "object" : "other";
         }
@@ -71,7 +77,9 @@ export class JsonValueSplitter {
     }
     if (this.#state !== "between") this.#value += text.slice(start);
     if (this.#value.length > maxValueLength)
-      throw new InvalidLineError("the value exceeds the limit of 64 MiB; check that this is the right file");
+      throw new InvalidLineError(
+        "the value exceeds the limit of 64 million characters; check that this is the right file",
+      );
   }
 
   #isEndOfValue(char: string): boolean {

@@ -46,7 +46,7 @@ describe("reconcile", () => {
         return currentTree;
       },
     });
-    expect(code).to.equal(outputLines.at(-1) === "done" ? 0 : 1);
+    expect(code).to.equal(outputLines.at(-1)?.startsWith("done") === true ? 0 : 1);
     expect(promptAnswers).to.deep.equal([]);
     return outputLines;
   }
@@ -130,7 +130,7 @@ describe("reconcile", () => {
     const tree = await readTree();
     await zk.create("/new");
     const outputLines = await restore(tree, () => zk.create("/new/mine", "", { mode: "ephemeral" }));
-    expect(outputLines.at(-1)).to.equal("done");
+    expect(outputLines.at(-1)).to.equal("done, except that active sessions prevent deleting 1 znode: /new");
     expect(await zk.ephemerals()).to.deep.equal(["/new/mine"]);
   });
 

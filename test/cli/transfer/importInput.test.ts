@@ -1,7 +1,10 @@
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { expect } from "chai";
 import { parseImportFile } from "../../../src/cli/transfer/importCommand.ts";
@@ -70,6 +73,14 @@ describe("the input of zabra import", function () {
     ["an invalid array element", array.replace('"/a/b"', '"b"'), 'line 6: invalid path "b"'],
     ["a truncated array", array.slice(0, -1), "line 6: the array has no closing bracket"],
     ["a truncated value", lines.slice(0, -2), "line 2: "],
+    ["a repeated field", '{"path":"/a","data":"\\\\","path":"/b"}', "line 1: a field appears twice"],
+    ["a missing comma", '[{"path":"/a"}\n{"path":"/b"}]', "line 2: separate the elements"],
+    ["a repeated comma", '[{"path":"/a"},,]', "line 1: separate the elements"],
+    [
+      "deeply nested data",
+      `{"path":"/a","data":${"[".repeat(1e5)}${"]".repeat(1e5)}}`,
+      "line 1: invalid data",
+    ],
     ["an empty array", "[]", "is empty, so nothing was imported"],
     ["a path that is too deep", `{"path":"${"/a".repeat(32_769)}"}`, "line 1: the path exceeds the limit"],
   ];
@@ -89,6 +100,31 @@ describe("the input of zabra import", function () {
     const args = ["--max-old-space-size=160", ...zabraArgs, "import", file];
     const error: unknown = await promisify(execFile)(process.execPath, args).catch((cause: unknown) => cause);
     expect(error).to.have.property("code", 2);
-    expect(error).to.have.property("stderr").that.includes("line 2: the value exceeds the limit of 64 MiB");
+    expect(error)
+      .to.have.property("stderr")
+      .that.includes("line 2: the value exceeds the limit of 64 million");
+  });
+
+  it("rejects input that does not fit in the machine's memory", async () => {
+    const preload = join(tempDir, "smallMachine.cjs");
+    writeFileSync(
+      preload,
+      'require("os").totalmem = () => 2 ** 23; require("module").syncBuiltinESMExports();',
+    );
+    const args = ["--require", preload, ...zabraArgs, "import", writeInput(lines)];
+    const error: unknown = await promisify(execFile)(process.execPath, args).catch((cause: unknown) => cause);
+    expect(error).to.have.property("stderr").that.includes("the data does not fit in 8 MB");
+  });
+
+  it("rejects an endless stream of znodes before the heap is exhausted", async () => {
+    const child = spawn(process.execPath, ["--max-old-space-size=100", ...zabraArgs, "import", "-"]);
+    function* generateLines(): Generator<string> {
+      for (let i = 0; ; i++) yield `{"path":"/${String(i).padEnd(10_000, "x")}"}\n`;
+    }
+    // The pipe breaks when the command exits.
+    const input = pipeline(generateLines(), child.stdin).catch(() => {});
+    const [stderr] = await Promise.all([text(child.stderr), once(child, "exit"), input]);
+    expect(stderr).to.include("standard input does not fit in the heap");
+    expect(child.exitCode).to.equal(1);
   });
 });

@@ -17,10 +17,11 @@ describe("a subtree in version control", function () {
   let file = "";
   let server: StartedServer;
   let zk: ZooKeeper;
+  let lastMessage = "";
 
   beforeEach(async () => {
     file = join(mkdtempSync(join(tmpdir(), "zabra-git-")), "config.json");
-    server = await startServer();
+    server = await startServer({ dataDir: join(file, "../data") });
     zk = await connect(server.connectString);
     for (const path of ["/prod", "/prod/same", "/prod/url", "/prod/old", "/other"])
       await zk.create(path, "1");
@@ -36,6 +37,7 @@ describe("a subtree in version control", function () {
   const runUnder = (chroot: string, ...args: string[]) =>
     runCli(...args, "--server", server.connectString + chroot);
   const prune = (chroot: string) => runUnder(chroot, "import", file, "--prune", "--yes");
+  const dryRun = (...args: string[]) => runUnder("/prod", "import", file, "--dry-run", ...args);
   const createAcl = (perms: string) => [{ scheme: "world", id: "anyone", perms }];
   const readState = async (): Promise<string[]> =>
     Array.from(walkTree(await readServerTree(zk, () => null), "/prod"), ([path, { data, acl }]) =>
@@ -54,12 +56,12 @@ describe("a subtree in version control", function () {
 
   it("promotes one chroot to another without access to the server's root", async () => {
     await zk.create("/other/url", "2", { acl: createAcl("ra") });
-    await zk.create("/other/zookeeper", "3");
+    for (const path of ["/other/zookeeper", "/other/zookeeper/quota"]) await zk.create(path, "3");
     await zk.setAcl("/", createAcl("a"));
     expect(await runUnder("/other", "export", "--stable", "-o", file)).to.include({ code: 0, stderr: "" });
-    const dryRun = await runUnder("/prod", "import", file, "--prune", "--dry-run");
-    expect(dryRun.code, dryRun.stderr).to.equal(22);
-    expect(dryRun.stdout)
+    const { code, stdout, stderr } = await dryRun("--prune");
+    expect(code, stderr).to.equal(22);
+    expect(stdout)
       .to.include("--- /prod/old\n+++ /prod/old (does not exist)\n@@ -1,1 +0,0 @@\n-1\n")
       .and.include("--- /prod/url\n+++ /prod/url\n@@ -1,1 +1,1 @@\n-1\n+2\n")
       .and.include("+++ /prod/url (ACL)\n@@ -1,1 +1,1 @@\n-world:anyone:cdrwa\n+world:anyone:ra\n");
@@ -72,11 +74,84 @@ describe("a subtree in version control", function () {
     });
   });
 
+  it("applies the chroot to an export of stored data, and recommends it for the AdminServer", async () => {
+    const { stdout, stderr } = await runUnder("/prod", "export", "--path", "/url");
+    expect(stderr).to.include(`:8080 --server ${server.connectString}/prod --path /url `);
+    expect((await runUnder("/prod", "export", join(file, "../data"), "--path", "/url")).stdout)
+      .to.equal(stdout)
+      .and.equal('{"path":"/url","data":"1"}\n');
+  });
+
+  it("opens a restricted znode or its new children only if the file has the open ACL", async () => {
+    await zk.setAcl("/prod/url", createAcl("crwa"));
+    writeFileSync(
+      file,
+      '{"path":"/url","data":"2"}{"path":"/url/a/b","data":"3"}' +
+        '{"path":"/url/c","acl":["world:anyone:cdrwa"]}{"path":"/url/c/d"}',
+    );
+    expect(await prune("/prod")).to.include({ code: 0 });
+    expect((await readState()).slice(3)).to.deep.equal([
+      "/prod/url 2 23",
+      "/prod/url/a  23",
+      "/prod/url/a/b 3 23",
+      "/prod/url/c  31",
+      "/prod/url/c/d  31",
+    ]);
+    expect(await dryRun()).to.include({ code: 0 });
+    writeFileSync(file, '{"path":"/url","acl":["world:anyone:cdrwa"]}');
+    expect(await runUnder("/prod", "import", file, "--yes")).to.include({ code: 0 });
+    expect(await readState()).to.include("/prod/url 2 31");
+  });
+
+  it("replaces the temporary ACL of an interrupted import, but not a read-only ACL", async () => {
+    await zk.create("/prod/queue", "", { acl: [...createAcl("r"), ...createAcl("")] });
+    await zk.setAcl("/prod/same", createAcl("r"));
+    writeFileSync(file, '{"path":"/queue","data":""}{"path":"/same","data":"1"}');
+    expect((await dryRun()).stderr).to.include("changes the ACL of 1 znode: /prod/queue\n");
+  });
+
+  it("changes nothing if a path in the file is an ephemeral znode", async () => {
+    await recreate("/prod/url", "ephemeral");
+    const state = await readState();
+    for (const { code, stderr } of [await prune("/prod"), await dryRun()]) {
+      expect(stderr).to.include("/prod/url is an ephemeral znode of session 0x");
+      expect(code).to.equal(1);
+    }
+    expect(await readState()).to.deep.equal(state);
+  });
+
+  it("reports no drift for auth and duplicate ACL entries", async () => {
+    writeFileSync(
+      file,
+      '{"path":"/a","acl":["auth::cdrwa"]}{"path":"/b","acl":["world:anyone:r","world:anyone:r"]}',
+    );
+    const authArgs = ["--auth", "digest:bob:secret"];
+    expect(await runUnder("/prod", "import", file, "--yes", ...authArgs)).to.include({ code: 0 });
+    expect(await dryRun(...authArgs)).to.include({ code: 0 });
+    writeFileSync(file, '{"path":"/a","acl":["auth::rwa"]}');
+    expect(await dryRun(...authArgs)).to.include({ code: 22 });
+  });
+
+  it("warns about a password in a digest entry without printing it", async () => {
+    writeFileSync(file, '{"path":"/a","acl":["digest:bob:secret:cdrwa"]}');
+    const { code, stderr } = await prune("/prod");
+    expect(stderr)
+      .to.include('warning: /prod/a: the digest entry for "bob" needs the hash')
+      .and.not.include("secret");
+    expect(code).to.equal(0);
+  });
+
+  it("fails a dry run if the server would not accept a znode's size", async () => {
+    writeFileSync(file, JSON.stringify({ path: "/big", data: "x".repeat(2e6) }));
+    const { code, stderr } = await dryRun();
+    expect([code, stderr.includes("/prod/big needs a request of")]).to.deep.equal([1, true]);
+  });
+
   it("prunes only below the listed znodes, and keeps ephemeral znodes, their ancestors and quotas", async () => {
     for (const path of ["/prod/old/a", "/prod/old/b", "/prod/url/x", "/zookeeper/quota/prod", "/other/x"])
       await zk.create(path);
     for (const path of ["/prod/old/a/lock", "/prod/member"]) await zk.create(path, "", { mode: "ephemeral" });
-    const paths = ["/prod", "/prod/member", "/prod/url/y", "/other/y", "/zookeeper", "/zookeeper/quota"];
+    const paths = ["/prod", "/prod/url/y", "/other/y", "/zookeeper", "/zookeeper/quota"];
     writeFileSync(file, paths.map((path) => JSON.stringify({ path })).join("\n"));
     expect(await prune("")).to.include({ code: 0 });
     expect((await readState()).map((line) => line.split(" ")[0].slice(5)).join()).to.equal(
@@ -92,7 +167,7 @@ describe("a subtree in version control", function () {
     const state = await readState();
     expect((await prune("")).stderr).to.include("--prune would cover the whole server");
     expect((await prune("/prdo")).stderr).to.include("the chroot /prdo does not exist");
-    writeFileSync(file, '{"path":"/zookeeper/quota/app"}');
+    writeFileSync(file, '{"path":"/zookeeper/quota/app/zookeeper_limits"}');
     expect((await prune("/prod")).stderr).to.include("line 1: a quota cannot be imported under a chroot");
     expect(await readState()).to.deep.equal(state);
     expect(await zk.children("/")).to.have.members(["other", "prod", "zookeeper"]);
@@ -126,7 +201,7 @@ describe("a subtree in version control", function () {
       shouldGuardPreview: true,
       maxSequenceSkips: 0,
       signal: new AbortController().signal,
-      print: () => {},
+      print: (line) => void (lastMessage = line),
       confirm: () => interfere().then(() => true),
       readTree: async () => {
         const tree = await readServerTree(zk, () => null);
@@ -167,6 +242,7 @@ describe("a subtree in version control", function () {
   it("keeps an obsolete znode that is recreated as ephemeral during the prompt", async () => {
     expect(await importWhile(() => recreate("/prod/old", "ephemeral"), true)).to.equal("0");
     expect(await zk.ephemerals()).to.deep.equal(["/prod/old"]);
+    expect(lastMessage).to.equal("done, except that active sessions prevent deleting 1 znode: /prod/old");
   });
 
   it("does not delete a znode that the preview listed as kept", async () => {
@@ -180,6 +256,7 @@ describe("a subtree in version control", function () {
     expect(await importWhile(() => zk.create("/prod/old/lock", "", { mode: "ephemeral" }), false)).to.equal(
       "0",
     );
+    expect(lastMessage).to.equal("done, except that active sessions prevent deleting 1 znode: /prod/old");
     expect(await readState()).to.deep.equal([
       "/prod 1 31",
       "/prod/old 1 31",

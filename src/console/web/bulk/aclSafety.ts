@@ -1,9 +1,9 @@
 import { Perms } from "../../../../protocol/flags.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 import type { Change } from "../../../client/subtree/diff.ts";
-import { isRedactedAcl, type ZnodeSource } from "../../../client/subtree/znodeSource.ts";
+import { findSessionEntries, getIdentityKey, type Identities } from "../../../client/subtree/storedAcl.ts";
+import type { ZnodeSource } from "../../../client/subtree/znodeSource.ts";
 import { formatPerms, isSameAcl } from "../../../core/auth/aclFormat.ts";
-import { ipProvider } from "../../../core/auth/providers/ip.ts";
 import { getParentPath } from "../../../util/znodePaths.ts";
 import { formatCount, formatPath } from "../format.ts";
 import { formatPathList, type ReportLine } from "./report.ts";
@@ -20,11 +20,6 @@ export function formatPermissions(permissionLetters: string): string {
   return permissionNames.filter((name) => permissionLetters.includes(name[0])).join(", ") || "none";
 }
 
-/**
- * A session's identities as reported by `whoAmI`. A digest identity has only the username, without the hash.
- */
-export type Identities = readonly { readonly scheme: string; readonly id: string }[];
-
 export const isSuperuser = (identities: Identities): boolean =>
   identities.some(({ scheme }) => scheme === "super");
 
@@ -35,48 +30,7 @@ export interface CurrentUser {
   readonly digest: string | null;
 }
 
-const getIdentityKey = ({ id }: ACL): string => `${id.scheme}:${id.id}`;
-
 const combinePerms = (acl: readonly ACL[]): number => acl.reduce((mask, { perms }) => mask | perms, 0);
-
-/** Returns the entries that may apply to a session. */
-function findSessionEntries(acl: readonly ACL[], identities: Identities): ACL[] {
-  return acl.filter(
-    ({ id: { scheme, id } }) =>
-      scheme === "world" ||
-      identities.some((identity) => {
-        if (scheme === "auth") return identity.scheme !== "ip";
-        if (scheme !== identity.scheme || id === null) return false;
-        return scheme === "ip"
-          ? ipProvider.matches(identity.id, id)
-          : identity.id === (scheme === "digest" ? id.split(":")[0] : id);
-      }),
-  );
-}
-
-/**
- * Returns whether `actualAcl` is the stored form of `requestedAcl`. The server removes duplicates, replaces
- * `auth` with the session's identities, and hides password hashes from sessions without the admin permission.
- */
-export function matchesStoredAcl(
-  actualAcl: readonly ACL[],
-  requestedAcl: readonly ACL[],
-  identities: Identities,
-): boolean {
-  const isMatch = (storedEntry: ACL, entry: ACL): boolean => {
-    if (storedEntry.perms !== entry.perms) return false;
-    if (entry.id.scheme !== "auth")
-      return isRedactedAcl([storedEntry])
-        ? formatIdentity(storedEntry.id) === formatIdentity(entry.id)
-        : getIdentityKey(storedEntry) === getIdentityKey(entry);
-    if (["world", "ip"].includes(storedEntry.id.scheme ?? "")) return false;
-    return identities.length === 0 || findSessionEntries([storedEntry], identities).length > 0;
-  };
-  return (
-    actualAcl.every((storedEntry) => requestedAcl.some((entry) => isMatch(storedEntry, entry))) &&
-    requestedAcl.every((entry) => actualAcl.some((storedEntry) => isMatch(storedEntry, entry)))
-  );
-}
 
 /** Returns the scheme and ID for a temporary ACL entry that grants access to this session. */
 const getSessionAclId = (identities: Identities): ACL["id"] =>

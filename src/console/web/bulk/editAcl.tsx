@@ -1,3 +1,4 @@
+import { matchesStoredAcl } from "../../../client/subtree/storedAcl.ts";
 import { Perms } from "../../../../protocol/flags.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 import type { AclEntry } from "../../../client/browser/browserClient.ts";
@@ -8,7 +9,7 @@ import { isSameAcl } from "../../../core/auth/aclFormat.ts";
 import { toBase64 } from "../../../core/auth/hashFunctions.ts";
 import { formatCount, formatPath } from "../format.ts";
 import { currentCredentials } from "../session.ts";
-import { describeLostAccess, matchesStoredAcl } from "./aclSafety.ts";
+import { describeLostAccess } from "./aclSafety.ts";
 import { ConflictGuard } from "./conflictGuard.ts";
 import { Checkbox, type BulkOperation } from "./dialog.tsx";
 import { formatPathList, formatResult, truncateList, type ReportLine } from "./report.ts";

@@ -1,3 +1,4 @@
+import { matchesStoredAcl } from "../../../client/subtree/storedAcl.ts";
 import { asBytes } from "../../../../protocol/jute/strings.ts";
 import { diffTrees, type DesiredState } from "../../../client/subtree/diff.ts";
 import {
@@ -11,7 +12,7 @@ import { builtinPaths, quotaRoot, withQuotaRoot } from "../../../client/subtree/
 import { emptyZnode } from "../../../client/subtree/znodeSource.ts";
 import { getAncestorPaths } from "../../../util/znodePaths.ts";
 import { formatCount, formatPath, getBasename } from "../format.ts";
-import { addEarlyAclChanges, matchesStoredAcl } from "./aclSafety.ts";
+import { addEarlyAclChanges } from "./aclSafety.ts";
 import { ConflictGuard } from "./conflictGuard.ts";
 import { Checkbox, type BulkOperation } from "./dialog.tsx";
 import { compress, decompress, isGzip, readBlob } from "./gzip.ts";

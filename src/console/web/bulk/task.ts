@@ -1,4 +1,5 @@
 import { effect } from "@preact/signals";
+import type { Identities } from "../../../client/subtree/storedAcl.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { Stat } from "../../../../protocol/records/client.ts";
 import { connect, NoNodeError, UnimplementedError } from "../../../client/browser/browserClient.ts";
@@ -10,7 +11,6 @@ import { getSession } from "../../../client/zooKeeper.ts";
 import { environment } from "../environment.ts";
 import { buildWebSocketUrl, connectionStatus, zk } from "../session.ts";
 import { isOutcomeUnknown } from "../writeErrors.ts";
-import type { Identities } from "./aclSafety.ts";
 
 /** Thrown when a resumable operation is interrupted. A write that fails with this error was not sent. */
 export class InterruptedError extends Error {}

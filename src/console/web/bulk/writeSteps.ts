@@ -1,3 +1,4 @@
+import { matchesStoredAcl } from "../../../client/subtree/storedAcl.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { MultiRequestOp } from "../../../../protocol/records/multiRecords.ts";
 import { NoAuthError, NoNodeError } from "../../../client/browser/browserClient.ts";
@@ -11,7 +12,7 @@ import { isSameAcl } from "../../../core/auth/aclFormat.ts";
 import { getParentPath } from "../../../util/znodePaths.ts";
 import { formatNumber } from "../format.ts";
 import { isOutcomeUnknown } from "../writeErrors.ts";
-import { addTemporaryAcls, formatTemporaryAcls, matchesStoredAcl, type AclChange } from "./aclSafety.ts";
+import { addTemporaryAcls, formatTemporaryAcls, type AclChange } from "./aclSafety.ts";
 import { ConflictGuard } from "./conflictGuard.ts";
 import { formatChanges, type ChangeRef, type ReportLine } from "./report.ts";
 import { concurrencyOptions, type BulkTask } from "./task.ts";
