@@ -328,9 +328,10 @@ export const commandTopics: Readonly<
     group: "znodes",
     notes: [
       "The command reads the whole file, previews the changes, and asks for confirmation. Znodes that " +
-        "are not in the file are left unchanged, except with --prune. If a line has no data field, only " +
-        "the fields that it specifies are updated. Versions and timestamps are not imported.",
-      "The file can be any sequence of JSON objects, or an array of them. An object can have up to 64 MiB, " +
+        "are not in the file are left unchanged, except with --prune. An existing znode keeps " +
+        "its data or ACL if its line omits that field. Versions and timestamps are not imported.",
+      "The file can be any sequence of JSON objects, or an array of them. An object can have up to " +
+        "64 million characters, " +
         "and a path up to 32,768 levels.",
     ],
     examples: [

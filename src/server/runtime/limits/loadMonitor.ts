@@ -19,14 +19,16 @@ export function monitorLoad(loader: TreeLoader, report: (message: string) => voi
   let nextCheckMs = 0;
   loader.onProgress = () => {
     const nowMs = monotonicMs();
-    if (nowMs >= nextCheckMs) nextCheckMs = nowMs + requireHeadroomBytes(loader) / maxGrowthBytesPerMs;
+    if (nowMs >= nextCheckMs)
+      nextCheckMs = nowMs + requireHeadroomBytes(loader.progress.nodes) / maxGrowthBytesPerMs;
     if (nowMs < nextReportMs) return;
     nextReportMs = nowMs + intervalMs;
     report(describeLoadProgress(loader.progress));
   };
 }
 
-function requireHeadroomBytes(loader: TreeLoader): number {
+/** Returns how much more memory a load may use. Throws NO_MEMORY if there is none left. */
+export function requireHeadroomBytes(znodeCount: number): number {
   // Far from the limit, the peak usage suffices, and is cheaper to read.
   const minHeadroomBytes = getTotalMemoryBytes() * maxMemoryFraction - process.resourceUsage().maxRSS * 1024;
   if (minHeadroomBytes > 0) return minHeadroomBytes;
@@ -39,7 +41,7 @@ function requireHeadroomBytes(loader: TreeLoader): number {
     if (hasCollected)
       throw new ZabraError(
         `the data does not fit in ${toMebibytes(limit)} MB of ${name}, which ran out after ` +
-          `${loader.progress.nodes} znodes`,
+          `${znodeCount} znodes`,
         "The files are unchanged; provide more memory and try again",
         { code: "NO_MEMORY" },
       );
