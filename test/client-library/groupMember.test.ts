@@ -53,8 +53,10 @@ describe("a deleted group member", () => {
   for (const paths of [["/app/group"], ["/app/group", "/app"]])
     it(`is lost, and recreates nothing, if ${paths.join(" and ")} is deleted`, async () => {
       const members: HeldLock[] = [];
+      const errors: unknown[] = [];
       await using sessions = keepSession(() => connect(server.connectString), {
         setup: async (client) => members.push(await joinGroup(client, "/app/group")),
+        onError: (error) => errors.push(error),
       });
       const session = await sessions.session();
       const [{ path: memberPath, lost }] = members;
@@ -63,6 +65,7 @@ describe("a deleted group member", () => {
       expect(String(lost.reason)).to.include("its parent znode was deleted");
       expect(await sessions.session()).to.equal(session);
       for (const path of paths) expect(await session.exists(path)).to.equal(null);
+      expect(errors).to.deep.equal([lost.reason]);
     });
 
   it("returns without replacing the session of keepSession", async () => {

@@ -19,18 +19,30 @@ export async function chooseLockAcl(zk: ZooKeeper, path: string, args: Connectio
       const { body } = await retryIdempotent(zk, read);
       return replaceHiddenEntries(decodeAcl(body.acl), args, ancestor === lockPath);
     } catch (error) {
-      if (error instanceof NoAuthError) return "creator";
+      if (error instanceof NoAuthError) return hasCredentials(args) ? "creator" : "open";
       if (!(error instanceof NoNodeError) || ancestor === "/") throw error;
     }
   }
+}
+
+function hasCredentials(args: ConnectionArgs): boolean {
+  const { auth = [], sasl, kerberos, tls } = buildConnectOptions(args);
+  return auth.length > 0 || [sasl, kerberos, tls].some((option) => option !== undefined);
 }
 
 /** A server hides the hashes of digest entries from a client without the ADMIN permission. */
 function replaceHiddenEntries(acl: AclEntry[], args: ConnectionArgs, hasLockZnode: boolean): AclEntry[] {
   const entries = acl.filter(({ scheme, id }) => scheme !== "digest" || !id.endsWith(":x"));
   if (entries.length === acl.length) return acl;
-  if (buildConnectOptions(args).auth?.some(({ scheme }) => scheme === "digest") === true)
-    entries.push({ scheme: "auth", id: "", perms: "cdrw" });
+  const ownIds = (buildConnectOptions(args).auth ?? [])
+    .filter(({ scheme }) => scheme === "digest")
+    .map(({ auth }) => `${String(auth).split(":")[0]}:x`);
+  if (!hasLockZnode && acl.some((entry) => !entries.includes(entry) && !ownIds.includes(entry.id)))
+    throw new Error(
+      "the ACL of the lock's ancestor has other users whose hashes the server hides from you, so new znodes " +
+        "would lock them out. Create the lock's znode first",
+    );
+  if (ownIds.length > 0) entries.push({ scheme: "auth", id: "", perms: "cdrw" });
   // The hidden users share this lock, and must be able to watch the lock node before theirs.
   if (hasLockZnode) entries.push({ scheme: "world", id: "anyone", perms: "r" });
   return entries;

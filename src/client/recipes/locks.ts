@@ -655,8 +655,12 @@ function createHeldLock(
       if (restore !== undefined) {
         const currentToken = await restore(heldLock.token).catch(ignoreError(NoNodeError, undefined));
         // After a deletion, `keepSession` must not rerun `setup`, which would recreate the ancestors.
-        if (currentToken === undefined) markLost("its parent znode was deleted", type === "missed");
-        else if (currentToken === null) markLost("its znode was replaced", true);
+        if (currentToken === undefined) {
+          const wasHeld = isHeld;
+          markLost("its parent znode was deleted", type === "missed");
+          if (wasHeld && type !== "missed")
+            void Promise.resolve(controller.signal.reason).then(session.onListenerError);
+        } else if (currentToken === null) markLost("its znode was replaced", true);
         else heldLock.token = currentToken;
       } else if (type === "deleted") markLost("its znode was deleted");
       // Do not await `verifyOwnership`, because a throttled read would delay the next event.

@@ -38,9 +38,8 @@ export function collectCode(
   // The loop also visits the paths that it adds.
   const paths = new Set([...files.map(({ path }) => path), ...commands.flatMap(listInputFiles)]);
   for (const path of paths) {
-    const code = (files.find((file) => file.path === path)?.convertedText ?? readScript(path))
-      .replace(/("[^"\n]*"|'[^'\n]*')|(?<!\S)#.*/g, "$1")
-      .replace(CLIENT_ASSIGNMENT, (text) => text.replace(/.+/g, ""));
+    const text = files.find((file) => file.path === path)?.convertedText ?? readScript(path);
+    const code = removeClientAssignments(text.replace(/("[^"\n]*"|'[^'\n]*')|(?<!\S)#.*/g, "$1"));
     if (code === "") continue;
     codeByPath.set(path, code);
     for (const [, args] of code.matchAll(READ_COMMAND))
@@ -51,6 +50,16 @@ export function collectCode(
       }
   }
   return codeByPath;
+}
+
+/** Keeps a variable such as CLIENT_AUTH if the server's options are assigned from it. */
+function removeClientAssignments(code: string): string {
+  const erase = (assignment: string): string => assignment.replace(/.+/g, "");
+  const serverCode = code.replace(CLIENT_ASSIGNMENT, erase);
+  return code.replace(CLIENT_ASSIGNMENT, (assignment) => {
+    const use = new RegExp(String.raw`\w\+?=.*\$\{?${assignment.split(/\W/)[0]}\b`);
+    return use.test(serverCode) ? assignment : erase(assignment);
+  });
 }
 
 /** Replaces the variables that have a value. */

@@ -133,6 +133,10 @@ describe("zabra lock", function () {
       const hash = createHash("sha1").update(`${user}:pw`).digest("base64");
       return { scheme: "digest", id: `${user}:${hash}`, perms: "cdrw" };
     };
+    await zk.create("/shared", "", { acl: ["alice", "bob"].map(toEntry) });
+    const options = ["--server", server.connectString, "--auth", "digest:alice:pw"];
+    const missing = await runCli("lock", ...options, "/shared/missing/l", "--", "true");
+    expect(missing.stderr).to.include("Create the lock's znode first");
     await zk.create("/l", "", { acl: ["alice", "bob"].map(toEntry) });
     const holder = start("echo $$; read line", undefined, undefined, ["--auth", "digest:alice:pw"]);
     await holder.readPid();
@@ -142,6 +146,12 @@ describe("zabra lock", function () {
     await runCli("ls", "--server", server.connectString);
     holder.child.stdin.end("done\n");
     expect([(await holder.exit).code, (await waiter.exit).code]).to.deep.equal([0, 0]);
+  });
+
+  it("runs without credentials below a znode that it can write but not read", async () => {
+    await zk.create("/drop", "", { acl: [{ scheme: "world", id: "anyone", perms: "c" }] });
+    const { stdout } = await runCli("lock", "--server", server.connectString, "/drop/l", "--", "echo", "ran");
+    expect(stdout).to.equal("ran\n");
   });
 
   it("forwards a signal, and holds the lock until the whole group has exited", async () => {

@@ -123,6 +123,7 @@ describe("the security configuration", function () {
       "a function that is not called": `f() { ${assignment}; }`,
       "an assignment for one command": `JVMFLAGS=${option} true`,
       "client options in another variable": `B=${password}\nCLIENT_JVMFLAGS="$B"`,
+      "an overwritten variable with a client's name": `CLIENT_AUTH=${option}\nJVMFLAGS="$CLIENT_AUTH"\nJVMFLAGS=-Xmx1g`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
