@@ -22,7 +22,8 @@ interface LeaderOracles {
   readonly responses: QuorumResponses;
   readonly grants: LeaseGrantOracle;
   readonly admission: AdmissionOracle;
-  readonly grace: GraceOracle;
+  /** Null for the previous release, which grants no grace. */
+  readonly grace: GraceOracle | null;
 }
 
 /** Connects the session oracles of each role to one process of the current release. */
@@ -56,7 +57,7 @@ export class MemberSessionOracles {
       responses,
       grants,
       admission: new AdmissionOracle(member, server),
-      grace: new GraceOracle(member, server),
+      grace: "expiry" in server ? new GraceOracle(member, server) : null,
     };
     checkResumeDecisions(member, server, responses);
   }
@@ -95,7 +96,7 @@ export class MemberSessionOracles {
     const { type, data } = packet;
     const leader = this.#leader;
     if (leader === null) return void (this.#hasObserverLeases ||= type === PacketType.LEASE);
-    if ((data?.length ?? 0) % touchBytes === 0) leader.grace.onLearnerPacket(handler, packet);
+    if ((data?.length ?? 0) % touchBytes === 0) leader.grace?.onLearnerPacket(handler, packet);
     if (type === PacketType.PING || type === PacketType.ACK) return leader.responses.onResponse(handler.sid);
     if (type === PacketType.LEASE && data !== null && data.length % touchBytes === 0) {
       const { socket } = handler.transport as { readonly socket: object };
