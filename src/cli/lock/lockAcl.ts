@@ -19,15 +19,17 @@ export async function chooseLockAcl(zk: ZooKeeper, path: string, args: Connectio
       const { body } = await retryIdempotent(zk, read);
       return replaceHiddenEntries(decodeAcl(body.acl), args, ancestor === lockPath);
     } catch (error) {
-      if (error instanceof NoAuthError) return hasCredentials(args) ? "creator" : "open";
+      if (error instanceof NoAuthError) throw ancestor === lockPath ? error : createHiddenAclError();
       if (!(error instanceof NoNodeError) || ancestor === "/") throw error;
     }
   }
 }
 
-function hasCredentials(args: ConnectionArgs): boolean {
-  const { auth = [], sasl, kerberos, tls } = buildConnectOptions(args);
-  return auth.length > 0 || [sasl, kerberos, tls].some((option) => option !== undefined);
+function createHiddenAclError(): Error {
+  return new Error(
+    "the server hides the ACL of the lock's ancestor, or its digest hashes, so new znodes cannot copy it. " +
+      "Create the lock's znode first, with an --acl that admits all of its users",
+  );
 }
 
 /** A server hides the hashes of digest entries from a client without the ADMIN permission. */
@@ -37,11 +39,9 @@ function replaceHiddenEntries(acl: AclEntry[], args: ConnectionArgs, hasLockZnod
   const ownIds = (buildConnectOptions(args).auth ?? [])
     .filter(({ scheme }) => scheme === "digest")
     .map(({ auth }) => `${String(auth).split(":")[0]}:x`);
-  if (!hasLockZnode && acl.some((entry) => !entries.includes(entry) && !ownIds.includes(entry.id)))
-    throw new Error(
-      "the ACL of the lock's ancestor has other users whose hashes the server hides from you, so new znodes " +
-        "would lock them out. Create the lock's znode first",
-    );
+  const hasOtherUsers = acl.some((entry) => !entries.includes(entry) && !ownIds.includes(entry.id));
+  const isOpen = entries.some(({ scheme, perms }) => scheme === "world" && perms.includes("cdr"));
+  if (!hasLockZnode && hasOtherUsers && !isOpen) throw createHiddenAclError();
   if (ownIds.length > 0) entries.push({ scheme: "auth", id: "", perms: "cdrw" });
   // The hidden users share this lock, and must be able to watch the lock node before theirs.
   if (hasLockZnode) entries.push({ scheme: "world", id: "anyone", perms: "r" });

@@ -14,6 +14,7 @@ import {
 import { ignoreError } from "../ignoreError.ts";
 import type { AclSpec, Data, MultiOp } from "../operationCodec.ts";
 import type { ClientPlatform } from "../platform.ts";
+import { logWarning } from "../session/stateEvents.ts";
 import type { Watch } from "../session/watchManager.ts";
 import { getSession, type ZooKeeper } from "../zooKeeper.ts";
 import { addRecipeWatch, watchUntil } from "./changeWatcher.ts";
@@ -659,7 +660,7 @@ function createHeldLock(
           const wasHeld = isHeld;
           markLost("its parent znode was deleted", type === "missed");
           if (wasHeld && type !== "missed")
-            void Promise.resolve(controller.signal.reason).then(session.onListenerError);
+            void Promise.resolve(controller.signal.reason).then(session.onListenerError ?? logWarning);
         } else if (currentToken === null) markLost("its znode was replaced", true);
         else heldLock.token = currentToken;
       } else if (type === "deleted") markLost("its znode was deleted");

@@ -67,8 +67,12 @@ export function addStateListener(
 }
 
 export function logRetryWarning(error: unknown): void {
+  logWarning(`${toError(error).message}; retrying`);
+}
+
+export function logWarning(error: unknown): void {
   // oxlint-disable-next-line no-console
-  console.warn(`zabra/client: ${toError(error).message}; retrying`);
+  console.warn(`zabra/client: ${toError(error).message}`);
 }
 
 /** Reports a persistent failure that is still being retried, through `onRetry` or as a console warning. */

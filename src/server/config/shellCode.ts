@@ -13,11 +13,12 @@ const READERS = String.raw`\.|source|(?:ba|da)?sh|cat|grep|sed|awk|head`;
 const READER_NAME = new RegExp(`^(?:${READERS})$`);
 /** Matches a command or a redirection that reads files, and captures its arguments. */
 const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(?:${READERS})[ \t]|<)([^;&|<>\n]+)`, "g");
-const CLIENT_NAME = String.raw`(?:\w*_)?(?:ZK)?(?:CLIENT|CLI)(?:_\w*)?`;
-const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`, "i");
+/** The only variable that ZooKeeper's scripts pass to clients. CLIENT_AUTH, say, can be the server's. */
+const CLIENT_NAME = "CLIENT_JVMFLAGS";
+const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
 const CLIENT_ASSIGNMENT = new RegExp(
   String.raw`(?<![\w.-])${CLIENT_NAME}[+:]?=(?:"[^"]*"|'[^']*'|\([^)]*\)|\\\n|[^\s;"'])*`,
-  "gi",
+  "g",
 );
 
 /** Returns true for the name of a variable that is meant for clients, or for an assignment to it. */
@@ -38,8 +39,9 @@ export function collectCode(
   // The loop also visits the paths that it adds.
   const paths = new Set([...files.map(({ path }) => path), ...commands.flatMap(listInputFiles)]);
   for (const path of paths) {
-    const text = files.find((file) => file.path === path)?.convertedText ?? readScript(path);
-    const code = removeClientAssignments(text.replace(/("[^"\n]*"|'[^'\n]*')|(?<!\S)#.*/g, "$1"));
+    const code = (files.find((file) => file.path === path)?.convertedText ?? readScript(path))
+      .replace(/("[^"\n]*"|'[^'\n]*')|(?<!\S)#.*/g, "$1")
+      .replace(CLIENT_ASSIGNMENT, (text) => text.replace(/.+/g, ""));
     if (code === "") continue;
     codeByPath.set(path, code);
     for (const [, args] of code.matchAll(READ_COMMAND))
@@ -50,16 +52,6 @@ export function collectCode(
       }
   }
   return codeByPath;
-}
-
-/** Keeps a variable such as CLIENT_AUTH if the server's options are assigned from it. */
-function removeClientAssignments(code: string): string {
-  const erase = (assignment: string): string => assignment.replace(/.+/g, "");
-  const serverCode = code.replace(CLIENT_ASSIGNMENT, erase);
-  return code.replace(CLIENT_ASSIGNMENT, (assignment) => {
-    const use = new RegExp(String.raw`\w\+?=.*\$\{?${assignment.split(/\W/)[0]}\b`);
-    return use.test(serverCode) ? assignment : erase(assignment);
-  });
 }
 
 /** Replaces the variables that have a value. */

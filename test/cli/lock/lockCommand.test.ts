@@ -148,10 +148,11 @@ describe("zabra lock", function () {
     expect([(await holder.exit).code, (await waiter.exit).code]).to.deep.equal([0, 0]);
   });
 
-  it("runs without credentials below a znode that it can write but not read", async () => {
+  it("creates nothing below a znode whose ACL it cannot read", async () => {
     await zk.create("/drop", "", { acl: [{ scheme: "world", id: "anyone", perms: "c" }] });
-    const { stdout } = await runCli("lock", "--server", server.connectString, "/drop/l", "--", "echo", "ran");
-    expect(stdout).to.equal("ran\n");
+    const { stderr } = await runCli("lock", "--server", server.connectString, "/drop/l", "--", "true");
+    expect(stderr).to.include("with an --acl that admits all of its users");
+    expect(await zk.exists("/drop/l")).to.equal(null);
   });
 
   it("forwards a signal, and holds the lock until the whole group has exited", async () => {

@@ -100,8 +100,11 @@ export class PasswordSwitch {
     this.#update((passwords) => passwords.ensureKey(this.#data.timeouts.keys()));
   }
 
-  /** Called on the leader whenever the members or their announcements change. Returns true after a change. */
-  decide(localSid: bigint): boolean {
+  /**
+   * Called on the leader whenever the members or their announcements change. Returns true after a change.
+   * @param isDown A voter that is down would miss the switch, and later join an outdated leader at once.
+   */
+  decide(localSid: bigint, isDown: (sid: bigint) => boolean = () => false): boolean {
     if (!this.#hasKey) return false;
     const sids = [...this.#config.committed.servers.keys()];
     const versions = sids.map((sid) =>
@@ -114,7 +117,8 @@ export class PasswordSwitch {
       const offVersions = versions.map((version) => (version ?? 0) & ~1);
       passwords.advanceTo(Math.max(...offVersions));
       if (opposingSids.length > 0) passwords.setEnabled(false);
-      else if (!versions.includes(undefined)) passwords.setEnabled(true);
+      else if (!versions.includes(undefined) && ![...this.#config.committed.votingMembers].some(isDown))
+        passwords.setEnabled(true);
     });
     if (this.#isEnabled && !wasEnabled) this.#io.report("info", "new sessions now get secret passwords");
     if (wasEnabled && !this.#isEnabled)

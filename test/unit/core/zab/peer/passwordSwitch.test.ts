@@ -140,6 +140,15 @@ describe("PasswordSwitch", () => {
     expect(storedVersions).to.deep.equal([1]);
   });
 
+  it("does not switch on while a voter is down, but does while an observer is", () => {
+    const { passwordSwitch } = createMember(0);
+    for (const sid of [2n, 9n]) passwordSwitch.onNotification(sid, announce(0), true);
+    expect([2n, 9n].map((down) => passwordSwitch.decide(1n, (sid) => sid === down))).to.deep.equal([
+      false,
+      true,
+    ]);
+  });
+
   it("stores a copy of the leader's secret once", () => {
     const { passwordSwitch, passwords, storedVersions, messages } = createMember(1);
     for (let i = 0; i < 2; i++) passwordSwitch.adopt({ version: 3, key });
