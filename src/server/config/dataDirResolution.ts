@@ -23,6 +23,8 @@ export function resolveDataDirs(settings: Settings, { entries, literalValues }: 
   const literalDataDir =
     dataDir === undefined ? settings.find("dataDir")?.value : literalValues.get("dataDir");
   if (dataDir !== undefined) resolveAmbiguousDir(settings, dataDir, literalDataDir, getDataDirUsage);
+  rejectLookAlikeDir(settings, "dataDir", getDataDirUsage);
+  rejectLookAlikeDir(settings, "dataLogDir", (dir) => getLogDirUsage(dir, true));
   const dataLogDir = findEntry("dataLogDir");
   if (dataLogDir === undefined || (dataLogDir.value === "" && dataLogDir.problem === undefined)) return;
   // If dataLogDir uses a nonstandard syntax, ZooKeeper ignores it and writes the logs to dataDir.
@@ -38,6 +40,26 @@ export function resolveDataDirs(settings: Settings, { entries, literalValues }: 
  */
 const DirUsage = { none: 0, exists: 1, myid: 2, data: 3, unknown: 4 } as const;
 type DirUsage = (typeof DirUsage)[keyof typeof DirUsage];
+
+/** Releases up to 0.3.0 stored the data under a path's ASCII spelling, so the server would start empty. */
+function rejectLookAlikeDir(
+  settings: Settings,
+  key: "dataDir" | "dataLogDir",
+  getUsage: (dir: string) => DirUsage,
+): void {
+  const dir = settings.find(key)?.value ?? "";
+  const asciiDir = dir
+    .replace(/\p{Cf}/gu, "")
+    .replace(/[\p{Pd}\u2212]/gu, "-")
+    .replace(/[\u2018\u2019]/g, "'")
+    .replaceAll("\u00a0", " ");
+  if (asciiDir === dir || getUsage(asciiDir) !== DirUsage.data || getUsage(dir) === DirUsage.data) return;
+  throw settings.createError(
+    key,
+    `has no data, but its ASCII spelling ${asciiDir} has`,
+    `set ${key}=${escapePath(asciiDir)}`,
+  );
+}
 
 /** @param isDataDir Whether `literalDir` is dataDir, which ZooKeeper uses instead. */
 function resolveAmbiguousDir(

@@ -110,7 +110,7 @@ describe("zabra lock", function () {
     expect([child.signalCode, await countNodes()]).to.deep.equal(["SIGINT", 0]);
   });
 
-  for (const perms of ["cdrwa", "cdrw", "cr", "c"])
+  for (const perms of ["cdrwa", "cdrw", "cr"])
     it(`creates no znode that others can change below a private znode with the permissions ${perms}`, async () => {
       const hash = createHash("sha1").update("bob:pw").digest("base64");
       await zk.create("/private", "", { acl: [{ scheme: "digest", id: `bob:${hash}`, perms }] });

@@ -85,6 +85,19 @@ describe("data directory resolution after an upgrade", () => {
     });
   }
 
+  for (const [key, name, asciiName] of [
+    ["dataDir", "zk\\u2013data", "zk-data"],
+    ["dataDir", "Bob\\u2019s", "Bob's"],
+    ["dataDir", "zk\\u200bdata", "zkdata"],
+    ["dataLogDir", "zk\\u00a0logs", "zk logs"],
+  ])
+    it(`rejects the ${key} ${name} only if its ASCII spelling has the data`, () => {
+      const text = `${key === "dataDir" ? "" : `dataDir=${dir}/data\n`}${key}=${dir}/${name}\nclientPort=1\n`;
+      expect(() => load(text)).to.not.throw();
+      createDataFiles(asciiName, "log.1");
+      expect(() => load(text)).to.throw(`has no data, but its ASCII spelling ${dir}/${asciiName} has`);
+    });
+
   it("finds logs in dataDir if ZooKeeper ignored dataLogDir because of a BOM", () => {
     createDataFiles("data", "log.1", "snapshot.0");
     const text = `\ufeffdataLogDir=${dir}/logs\ndataDir=${dir}/data\nclientPort=1\n`;
