@@ -155,7 +155,13 @@ async function checkRecipes(): Promise<void> {
         const secondLock = await waiter;
         assert.ok(secondLock.token > firstLock.token);
         await waitFor("the cache", () => cache.znodes.get(secondLock.path)?.stat.czxid === secondLock.token);
+        const { token } = secondLock;
         await a.delete(secondLock.path);
+        if (name === "joinGroup")
+          return void (await waitFor(
+            "the member's return",
+            () => (cache.znodes.get(secondLock.path)?.stat.czxid ?? 0n) > token,
+          ));
         await waitFor("lost", () => secondLock.lost.aborted && !cache.znodes.has(secondLock.path));
       },
     );
