@@ -28,7 +28,7 @@ export async function chooseLockAcl(zk: ZooKeeper, path: string, args: Connectio
 function createHiddenAclError(): Error {
   return new Error(
     "the server hides the ACL of the lock's ancestor, or its digest hashes, so new znodes cannot copy it. " +
-      "Create the lock's znode first, with an --acl that admits all of its users",
+      "Check --auth. Create the lock's znode first, with an --acl that admits all of its users",
   );
 }
 
@@ -39,9 +39,10 @@ function replaceHiddenEntries(acl: AclEntry[], args: ConnectionArgs, hasLockZnod
   const ownIds = (buildConnectOptions(args).auth ?? [])
     .filter(({ scheme }) => scheme === "digest")
     .map(({ auth }) => `${String(auth).split(":")[0]}:x`);
-  const hasOtherUsers = acl.some((entry) => !entries.includes(entry) && !ownIds.includes(entry.id));
-  const isOpen = entries.some(({ scheme, perms }) => scheme === "world" && perms.includes("cdr"));
-  if (!hasLockZnode && hasOtherUsers && !isOpen) throw createHiddenAclError();
+  // A user has several entries while its password is being rotated.
+  const hiddenIds = acl.filter((entry) => !entries.includes(entry)).map(({ id }) => id);
+  const hasOthers = hiddenIds.length > ownIds.length || hiddenIds.some((id) => !ownIds.includes(id));
+  if (!hasLockZnode && hasOthers) throw createHiddenAclError();
   if (ownIds.length > 0) entries.push({ scheme: "auth", id: "", perms: "cdrw" });
   // The hidden users share this lock, and must be able to watch the lock node before theirs.
   if (hasLockZnode) entries.push({ scheme: "world", id: "anyone", perms: "r" });

@@ -52,7 +52,8 @@ function rejectLookAlikeDir(
     .replace(/\p{Cf}/gu, "")
     .replace(/[\p{Pd}\u2212]/gu, "-")
     .replace(/[\u2018\u2019]/g, "'")
-    .replaceAll("\u00a0", " ");
+    .replaceAll("\u00a0", " ")
+    .trim();
   if (asciiDir === dir || getUsage(asciiDir) !== DirUsage.data || getUsage(dir) === DirUsage.data) return;
   throw settings.createError(
     key,

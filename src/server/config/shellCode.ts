@@ -17,7 +17,7 @@ const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(?:${READERS})[ 
 const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
 const CLIENT_ASSIGNMENT = new RegExp(
-  String.raw`(?<![\w.-])${CLIENT_NAME}[+:]?=(?:"[^"]*"|'[^']*'|\([^)]*\)|\\\n|[^\s;"'])*`,
+  String.raw`(?<![\w.-])${CLIENT_NAME}[+:]?=(?:"(?:[^"\\]|\\[^])*"|'[^']*'|\([^)]*\)|\\[^]|[^\s;"'\\])*`,
   "g",
 );
 

@@ -124,6 +124,7 @@ describe("the security configuration", function () {
       "an assignment for one command": `JVMFLAGS=${option} true`,
       "client options in another variable": `B=${password}\nCLIENT_JVMFLAGS="$B"`,
       "an overwritten variable with a client's name": `CLIENT_AUTH=${option}\nJVMFLAGS="$CLIENT_AUTH"\nJVMFLAGS=-Xmx1g`,
+      "a variable after client options with an escaped quote": `CLIENT_JVMFLAGS="-Dp=a\\"b"; SERVER_FLAGS="${option}"`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',

@@ -89,6 +89,7 @@ describe("data directory resolution after an upgrade", () => {
     ["dataDir", "zk\\u2013data", "zk-data"],
     ["dataDir", "Bob\\u2019s", "Bob's"],
     ["dataDir", "zk\\u200bdata", "zkdata"],
+    ["dataDir", "zk\\u00a0", "zk"],
     ["dataLogDir", "zk\\u00a0logs", "zk logs"],
   ])
     it(`rejects the ${key} ${name} only if its ASCII spelling has the data`, () => {
