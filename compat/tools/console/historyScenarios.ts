@@ -138,7 +138,7 @@ export const historyScenarios: readonly Scenario[] = [
       await log.getByText("/earlier/n200").waitFor();
       await typeInto(page, page.getByRole("textbox", { name: "Time" }), "2001-02-03 04:05");
       await page.keyboard.press("Enter");
-      await log.getByText("No earlier transactions in this member's log.").waitFor();
+      await log.getByText("No earlier transactions in this server's log.").waitFor();
       await focusAndPress(page, getLink(page, "Charts at this time"));
       await page
         .getByRole("table", { name: "Metrics" })
@@ -158,7 +158,7 @@ export const historyScenarios: readonly Scenario[] = [
       await visit(context, `ensemble/${formatHex(stat.czxid)}`);
       await page.getByText(/\(create \/earlier\/n100 at .*\) cannot be replayed/).waitFor();
       await visit(context, "ensemble/0x7fff0000");
-      await page.getByText("Transaction 0x7fff0000 cannot be shown: no reachable member has").waitFor();
+      await page.getByText("Transaction 0x7fff0000 cannot be shown: the server has no record").waitFor();
     },
   },
   {
