@@ -130,7 +130,7 @@ const ciRows = `
 5/fuzz                 | 14 | code | | ZABRA_TEST_POISON=1 npm run fuzz -- --frames 300000
 5/fuzz-text            |  7 | code | | npm run fuzz:text -- --seed 1 --inputs 40
 5/helper-lint          | 10 | code | venv go ${apache} | compat/tools/testing/lint/run
-5/simulator            | 27 | code | | npm run simulate -- --seed 1 --count 130 --require-cases
+5/simulator            | 35 | code | | npm run simulate -- --seed 1 --count 130 --require-cases
 5/simulator-five       | 14 | code | | npm run simulate -- --count 20 --servers 5
 5/simulator-mixed      | 14 | code | git-history | npm run simulate -- --mixed --count 20
 5/differential         | 20 | code | ${apache} | npm run compat:diff -- --seed 11 --sequences 400 --minutes 30 --no-save
