@@ -77,7 +77,10 @@ describe("the built client library", () => {
   });
 
   it("runs every entry point in an ES module bundle", async function () {
-    if (!("getBuiltinModule" in process)) this.skip();
+    if (!("getBuiltinModule" in process)) {
+      process.stdout.write("skipped: an ES module bundle needs Node.js 20.16 or 22.3\n");
+      return this.skip();
+    }
     const contents = `
       import { lock, NoNodeError, startServer } from "zabra";
       import { connect } from "zabra/client";
