@@ -77,7 +77,7 @@ describe("the built client library", () => {
   });
 
   it("runs every entry point in an ES module bundle", async function () {
-    if (!("getBuiltinModule" in process)) {
+    if (typeof process.getBuiltinModule !== "function") {
       process.stdout.write("skipped: an ES module bundle needs Node.js 20.16 or 22.3\n");
       return this.skip();
     }
