@@ -592,7 +592,7 @@ export const commands = {
     },
     options: {
       dryRun: createFlagOption("print a diff of the data and ACLs, and change nothing"),
-      prune: createFlagOption("below the znodes in the file, delete the znodes that the file lacks"),
+      prune: createFlagOption("below the znodes in the file, delete those that it lacks; needs a JSON array"),
       yes: yesOption,
       sequenceMax: maxSequenceSkipsOption,
       ...connectionOptions,

@@ -1,4 +1,4 @@
-import { createReadStream, fstatSync, statSync } from "node:fs";
+import { createReadStream } from "node:fs";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
@@ -108,11 +108,11 @@ export async function parseImportFile(
       : new ZabraError(firstError, "No changes were made");
   const desiredState = { ...builder.toDesiredState(tree), shouldRejectEphemerals: true };
   if (!shouldPrune) return desiredState;
-  // A pipe ends normally even if the command that writes to it fails halfway.
-  if (splitter?.hasBareValues === true && !(file === "-" ? fstatSync(0) : statSync(file)).isFile())
+  // The output of an export that failed halfway ends between two lines.
+  if (splitter?.hasBareValues === true)
     throw new ZabraError(
-      `--prune cannot tell whether ${displayName} is complete`,
-      "pass a regular file, or a JSON array such as the output of zabra export --stable",
+      `--prune cannot tell whether ${displayName} is complete, because it is not a JSON array`,
+      "write it with zabra export --stable, or convert a complete file with jq -s",
     );
   return { ...desiredState, prunedRoots: findPrunedRoots(desiredState) };
 }

@@ -86,8 +86,8 @@ describe("a subtree in version control", function () {
     await zk.setAcl("/prod/url", createAcl("crwa"));
     writeFileSync(
       file,
-      '{"path":"/url","data":"2"}{"path":"/url/a/b","data":"3"}' +
-        '{"path":"/url/c","acl":["world:anyone:cdrwa"]}{"path":"/url/c/d"}',
+      '[{"path":"/url","data":"2"},{"path":"/url/a/b","data":"3"},' +
+        '{"path":"/url/c","acl":["world:anyone:cdrwa"]},{"path":"/url/c/d"}]',
     );
     expect(await prune("/prod")).to.include({ code: 0 });
     expect((await readState()).slice(3)).to.deep.equal([
@@ -133,7 +133,7 @@ describe("a subtree in version control", function () {
   });
 
   it("warns about a password in a digest entry without printing it", async () => {
-    writeFileSync(file, '{"path":"/a","acl":["digest:bob:secret:cdrwa"]}');
+    writeFileSync(file, '[{"path":"/a","acl":["digest:bob:secret:cdrwa"]}]');
     const { code, stderr } = await prune("/prod");
     expect(stderr)
       .to.include('warning: /prod/a: the digest entry for "bob" needs the hash')
@@ -152,7 +152,7 @@ describe("a subtree in version control", function () {
       await zk.create(path);
     for (const path of ["/prod/old/a/lock", "/prod/member"]) await zk.create(path, "", { mode: "ephemeral" });
     const paths = ["/prod", "/prod/url/y", "/other/y", "/zookeeper", "/zookeeper/quota"];
-    writeFileSync(file, paths.map((path) => JSON.stringify({ path })).join("\n"));
+    writeFileSync(file, JSON.stringify(paths.map((path) => ({ path }))));
     expect(await prune("")).to.include({ code: 0 });
     expect((await readState()).map((line) => line.split(" ")[0].slice(5)).join()).to.equal(
       ",/member,/old,/old/a,/old/a/lock,/url,/url/y",
@@ -178,6 +178,13 @@ describe("a subtree in version control", function () {
     const { code, stderr } = await prune("/prod");
     expect([code, stderr.includes("/prod/secret")]).to.deep.equal([1, true]);
     expect(await zk.children("/prod")).to.have.length(4);
+  });
+
+  it("does not prune with JSON Lines, which may be truncated", async () => {
+    writeFileSync(file, '{"path":"/"}\n{"path":"/same"}\n');
+    const { code, stderr } = await prune("/prod");
+    expect([code, (await zk.children("/prod")).length], stderr).to.deep.equal([2, 3]);
+    expect(stderr).to.include("is not a JSON array");
   });
 
   it("prunes from a pipe only if the input is a complete array", async () => {
@@ -251,7 +258,7 @@ describe("a subtree in version control", function () {
   });
 
   it("continues after an ephemeral child appears, and recognizes its own interim ACL", async () => {
-    writeFileSync(file, '{"path":"/","data":"1"}{"path":"/url","data":"2","acl":["world:anyone:rwa"]}');
+    writeFileSync(file, '[{"path":"/","data":"1"},{"path":"/url","data":"2","acl":["world:anyone:rwa"]}]');
     await zk.addAuth("digest", "bob:secret");
     expect(await importWhile(() => zk.create("/prod/old/lock", "", { mode: "ephemeral" }), false)).to.equal(
       "0",
