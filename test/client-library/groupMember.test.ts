@@ -50,6 +50,16 @@ describe("a deleted group member", () => {
     expect(await zk.ephemerals()).to.deep.equal([]);
   });
 
+  it("is lost instead of exposing data that was written after setAcl", async () => {
+    const member = await joinGroup(zk, "/group");
+    await zk.setAcl(member.path, [{ scheme: "ip", id: "127.0.0.1", perms: "cdrwa" }]);
+    await zk.set(member.path, "secret");
+    await zk.sync();
+    await other.delete(member.path);
+    await waitFor("the member's reaction", () => member.lost.aborted, pollOptions);
+    expect(await zk.ephemerals()).to.deep.equal([]);
+  });
+
   for (const paths of [["/app/group"], ["/app/group", "/app"]])
     it(`is lost, and recreates nothing, if ${paths.join(" and ")} is deleted`, async () => {
       const members: HeldLock[] = [];

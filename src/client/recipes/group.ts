@@ -33,7 +33,8 @@ const groupRules: OptionRules<GroupOptions> = {
  * cases as `lock`.
  *
  * If the znode is deleted, the member returns with its last data, the ACL in `acl` and a new `token`. `lost`
- * is aborted only if the member cannot return, for example because `path` was deleted or the ID is taken.
+ * is aborted only if the member cannot return, for example because `path` was deleted, the ID is taken, or
+ * its data was written after `setAcl`.
  */
 export async function joinGroup(zk: ZooKeeper, path: string, options: GroupOptions = {}): Promise<HeldLock> {
   checkRecipeArgs("joinGroup", zk, path, options, groupRules);
@@ -49,6 +50,8 @@ class Membership {
   readonly #backoff = new Backoff();
   /** The last known data of the znode. */
   #data: Uint8Array;
+  /** True if that data was protected by an ACL that a return would not restore. */
+  #hasOtherAcl = false;
   #pendingRestore: Promise<unknown> = Promise.resolve();
 
   constructor(zk: ZooKeeper, path: string, { data = "", acl }: GroupOptions) {
@@ -82,6 +85,7 @@ class Membership {
     const { signal } = this.#releaseController;
     const znode = await retryIdempotent(zk, () => readZnode(zk, this.#node.path, { signal }), signal);
     if (znode === null) {
+      if (this.#hasOtherAcl) return null;
       // The delay lets a recursive delete finish, and lets a process that is waiting for the ID take over.
       await this.#backoff.wait(signal);
       signal.throwIfAborted();
@@ -90,6 +94,7 @@ class Membership {
     }
     if (znode.stat.czxid !== token || znode.stat.ephemeralOwner !== zk.session.id) return null;
     this.#data = znode.data;
+    this.#hasOtherAcl = znode.stat.aversion !== 0;
     return token;
   }
 }
