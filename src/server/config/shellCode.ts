@@ -16,10 +16,12 @@ const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(?:${READERS})[ 
 /** The only variable that ZooKeeper's scripts pass to clients. CLIENT_AUTH, say, can be the server's. */
 const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
-const CLIENT_ASSIGNMENT = new RegExp(
-  String.raw`(?<![\w.-])${CLIENT_NAME}[+:]?=(?:"(?:[^"\\]|\\[^])*"|'[^']*'|\([^)]*\)|\\[^]|[^\s;"'\\])*`,
-  "g",
-);
+const DOUBLE_QUOTED = String.raw`"(?:[^"\\$]|\\[^]|\$\([^()]*\)|\$(?!\([^()]*\)))*"`;
+const WORD_PART = String.raw`${DOUBLE_QUOTED}|'[^']*'|\\[^]|[^\s;&|()"'\\]`;
+/** Matches a word that assigns the variable, also in `export "NAME=…"` and `: "${NAME:=…}"`. */
+const CLIENT_WORD = String.raw`(?="?(?:\$\{)?${CLIENT_NAME}[+:]?=)(?:${WORD_PART}|\([^)]*\))+`;
+/** Matches a comment, such a word, or captures another word. One pass keeps each from starting in another. */
+const TOKEN = new RegExp(String.raw`(?<!\S)#.*|${CLIENT_WORD}|((?:${WORD_PART})+)`, "g");
 
 /** Returns true for the name of a variable that is meant for clients, or for an assignment to it. */
 export function isClientVariable(text: string): boolean {
@@ -39,9 +41,8 @@ export function collectCode(
   // The loop also visits the paths that it adds.
   const paths = new Set([...files.map(({ path }) => path), ...commands.flatMap(listInputFiles)]);
   for (const path of paths) {
-    const code = (files.find((file) => file.path === path)?.convertedText ?? readScript(path))
-      .replace(/("[^"\n]*"|'[^'\n]*')|(?<!\S)#.*/g, "$1")
-      .replace(CLIENT_ASSIGNMENT, (text) => text.replace(/.+/g, ""));
+    const text = files.find((file) => file.path === path)?.convertedText ?? readScript(path);
+    const code = text.replace(TOKEN, (token, word?: string) => word ?? token.replace(/.+/g, ""));
     if (code === "") continue;
     codeByPath.set(path, code);
     for (const [, args] of code.matchAll(READ_COMMAND))

@@ -125,6 +125,9 @@ describe("the security configuration", function () {
       "client options in another variable": `B=${password}\nCLIENT_JVMFLAGS="$B"`,
       "an overwritten variable with a client's name": `CLIENT_AUTH=${option}\nJVMFLAGS="$CLIENT_AUTH"\nJVMFLAGS=-Xmx1g`,
       "a variable after client options with an escaped quote": `CLIENT_JVMFLAGS="-Dp=a\\"b"; SERVER_FLAGS="${option}"`,
+      "a variable after a default for client options": `: "\${CLIENT_JVMFLAGS:=-Xmx1g}"; A="${option}"`,
+      "a variable after a quoted export for clients": `export "CLIENT_JVMFLAGS=-Xmx1g"; A="${option}"`,
+      "a variable after client options with a number sign": `CLIENT_JVMFLAGS="-Dp=\\"a #b\\""; A="${option}"`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
