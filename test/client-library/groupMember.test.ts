@@ -57,6 +57,7 @@ describe("a deleted group member", () => {
     await zk.sync();
     await other.delete(member.path);
     await waitFor("the member's reaction", () => member.lost.aborted, pollOptions);
+    expect(member.lost.reason.message).to.include("would lack the ACL from setAcl");
     expect(await zk.ephemerals()).to.deep.equal([]);
   });
 

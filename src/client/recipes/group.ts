@@ -85,7 +85,7 @@ class Membership {
     const { signal } = this.#releaseController;
     const znode = await retryIdempotent(zk, () => readZnode(zk, this.#node.path, { signal }), signal);
     if (znode === null) {
-      if (this.#hasOtherAcl) return null;
+      if (this.#hasOtherAcl) throw new Error("it was deleted, and a new one would lack the ACL from setAcl");
       // The delay lets a recursive delete finish, and lets a process that is waiting for the ID take over.
       await this.#backoff.wait(signal);
       signal.throwIfAborted();
