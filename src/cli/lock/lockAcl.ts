@@ -41,7 +41,8 @@ function replaceHiddenEntries(acl: AclEntry[], args: ConnectionArgs, hasLockZnod
     .map(({ auth }) => `${String(auth).split(":")[0]}:x`);
   // A user has several entries while its password is being rotated.
   const hiddenIds = acl.filter((entry) => !entries.includes(entry)).map(({ id }) => id);
-  const hasOthers = hiddenIds.length > ownIds.length || hiddenIds.some((id) => !ownIds.includes(id));
+  const count = (ids: string[], id: string): number => ids.filter((other) => other === id).length;
+  const hasOthers = hiddenIds.some((id) => count(hiddenIds, id) > count(ownIds, id));
   if (!hasLockZnode && hasOthers) throw createHiddenAclError();
   if (ownIds.length > 0) entries.push({ scheme: "auth", id: "", perms: "cdrw" });
   // The hidden users share this lock, and must be able to watch the lock node before theirs.

@@ -148,6 +148,25 @@ describe("zabra lock", function () {
     expect([(await holder.exit).code, (await waiter.exit).code]).to.deep.equal([0, 0]);
   });
 
+  it("creates nothing that would lock out a user's second password", async () => {
+    const acl = ["old", "new"].map((password) => {
+      const hash = createHash("sha1").update(`alice:${password}`).digest("base64");
+      return { scheme: "digest", id: `alice:${hash}`, perms: "cdrw" };
+    });
+    await zk.create("/rotated", "", { acl });
+    const auth = ["--auth", "digest:alice:old", "--auth", "digest:bob:pw"];
+    const { stderr } = await runCli(
+      "lock",
+      "--server",
+      server.connectString,
+      ...auth,
+      "/rotated/l",
+      "--",
+      "true",
+    );
+    expect(stderr).to.include("Create the lock's znode first");
+  });
+
   it("creates nothing below a znode whose ACL it cannot read", async () => {
     await zk.create("/drop", "", { acl: [{ scheme: "world", id: "anyone", perms: "c" }] });
     const { stderr } = await runCli("lock", "--server", server.connectString, "/drop/l", "--", "true");
