@@ -52,6 +52,26 @@ describe("QuotaRegistry", () => {
     expect(fixture.readStats("/a")).to.equal("count=2,bytes=5");
   });
 
+  it("follows each change to the quota znodes between two writes", () => {
+    const fixture = new QuotaFixture();
+    const statsPath = "/zookeeper/quota/a/zookeeper_stats";
+    fixture.create("/a");
+    fixture.setQuota("/a", "count=5,bytes=100");
+    fixture.setData("/a", "1");
+    fixture.setData("/zookeeper/quota/a/zookeeper_limits", "count=7");
+    expect(fixture.tree.getQuota("/a")?.limits.count).to.equal(7n);
+    fixture.setData(statsPath, "count=40,bytes=50");
+    fixture.create("/a/b", "xyz");
+    expect(fixture.readStats("/a")).to.equal("count=41,bytes=53");
+    fixture.delete(statsPath);
+    // This znode takes the slot of the deleted one.
+    fixture.create("/a/c", "own");
+    expect(fixture.tree.getData(fixture.tree.find("/a/c"))).to.deep.equal(encode("own"));
+    fixture.create(statsPath);
+    fixture.delete("/a/b");
+    expect(fixture.readStats("/a")).to.equal("count=2,bytes=4");
+  });
+
   it("updates usage on each write without changing the stats node's mzxid", () => {
     const fixture = new QuotaFixture();
     fixture.create("/a");
