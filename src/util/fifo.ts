@@ -73,8 +73,16 @@ export class Fifo<T extends object> {
   }
 
   #grow(): void {
-    const capacity = Math.max(minCapacity, this.#items.length * 2);
-    this.#items = Array.from({ length: capacity }, (_, i) => this.at(i));
+    const items = createNulls<T>(Math.max(minCapacity, this.#items.length * 2));
+    for (let i = 0; i < this.#length; i++) items[i] = this.at(i);
+    this.#items = items;
     this.#head = 0;
   }
+}
+
+/** `Array.from` takes over ten times as long, which would add 10% to the cost of a large multi. */
+function createNulls<T>(length: number): (T | null)[] {
+  const items: (T | null)[] = [];
+  items.length = length;
+  return items.fill(null);
 }

@@ -33,8 +33,8 @@ export function peekRequestPaths(type: number, reader: JuteReader, firstOpIndex 
       return path === null ? [] : [path];
     }
     if (type !== OpCode.multi && type !== OpCode.multiRead) return [];
-    const ops = readMultiOps(reader) ?? [];
-    return ops.slice(firstOpIndex, firstOpIndex + maxPaths).flatMap(({ record }) => record.path ?? []);
+    const ops = readMultiOps(reader, firstOpIndex + maxPaths) ?? [];
+    return ops.slice(firstOpIndex).flatMap(({ record }) => record.path ?? []);
   } catch (error) {
     if (!(error instanceof JuteError)) throw error;
     return [];

@@ -40,23 +40,25 @@ class MissingAclError extends JuteError {
  *
  * Throws JuteError for a create with a null ACL list. That request is also rejected, but does not consume a
  * zxid.
+ *
+ * @param maxCount The number of operations after which the rest is neither decoded nor validated.
  */
-export function readMultiOps(reader: JuteReader): MultiRequestOp[] | null {
+export function readMultiOps(reader: JuteReader, maxCount = Infinity): MultiRequestOp[] | null {
   try {
-    return readOpsUntilEndMarker(reader);
+    return readOpsUntilEndMarker(reader, maxCount);
   } catch (error) {
     if (error instanceof JuteError && !(error instanceof MissingAclError)) return null;
     throw error;
   }
 }
 
-function readOpsUntilEndMarker(reader: JuteReader): MultiRequestOp[] | null {
+function readOpsUntilEndMarker(reader: JuteReader, maxCount: number): MultiRequestOp[] | null {
   const ops: MultiRequestOp[] = [];
   for (;;) {
     const type = reader.readInt();
     const isDone = reader.readBoolean();
     reader.readInt();
-    if (isDone) return ops;
+    if (isDone || ops.length >= maxCount) return ops;
     const op = readOp(reader, type);
     if (op === null || (ops.length > 0 && isReadOp(ops[0]) !== isReadOp(op))) return null;
     ops.push(op);
