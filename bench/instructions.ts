@@ -91,14 +91,16 @@ function parseCallgrindCounts(output: string, perfMap: PerfMap): Map<string, num
   return counts;
 }
 
-async function profileWorkload(
+/** Runs the workload under a valgrind tool. Returns the tool's output file and the process ID. */
+async function runValgrind(
+  [tool, ...toolArgs]: readonly string[],
   program: string,
-  dir: string,
   workload: string,
   iterations: number,
-): Promise<Map<string, number>> {
+  extraNodeArgs: readonly string[] = [],
+): Promise<{ output: string; pid: number | undefined }> {
   const outputFile = join(dir, `${iterations}.out`);
-  const valgrindArgs = ["--tool=callgrind", "--dump-instr=yes", "--compress-pos=no", "--compress-strings=no"];
+  const valgrindArgs = [`--tool=${tool}`, `--${tool}-out-file=${outputFile}`, ...toolArgs];
   // With fixed seeds and no background threads, V8 compiles the same functions at the same point in every
   // run.
   const nodeArgs = [
@@ -106,7 +108,7 @@ async function profileWorkload(
     "--predictable",
     "--hash-seed=1",
     "--random-seed=1",
-    "--perf-basic-prof",
+    ...extraNodeArgs,
     // Use a heap large enough that GC marking, whose timing is nondeterministic, never starts.
     "--initial-old-space-size=1500",
     program,
@@ -116,23 +118,40 @@ async function profileWorkload(
     "--turns",
     `${iterations}`,
   ];
-  const args = [...valgrindArgs, `--callgrind-out-file=${outputFile}`, process.execPath, ...nodeArgs];
-  const child = spawn("valgrind", args, { stdio: "ignore" });
+  const args = [...valgrindArgs, process.execPath, ...nodeArgs];
+  const child = spawn("valgrind", args, { cwd: dir, stdio: "ignore" });
   const [exitCode] = (await once(child, "exit")) as [number | null];
   if (exitCode !== 0) throw new Error(`valgrind exited with code ${exitCode}: ${args.join(" ")}`);
-  const mapFile = `/tmp/perf-${child.pid}.map`;
-  const counts = parseCallgrindCounts(
-    readFileSync(outputFile, "utf8"),
-    new PerfMap(readFileSync(mapFile, "utf8")),
-  );
+  return { output: readFileSync(outputFile, "utf8"), pid: child.pid };
+}
+
+async function profileWorkload(
+  program: string,
+  workload: string,
+  iterations: number,
+): Promise<Map<string, number>> {
+  const tool = ["callgrind", "--dump-instr=yes", "--compress-pos=no", "--compress-strings=no"];
+  const { output, pid } = await runValgrind(tool, program, workload, iterations, ["--perf-basic-prof"]);
+  const mapFile = `/tmp/perf-${pid}.map`;
+  const counts = parseCallgrindCounts(output, new PerfMap(readFileSync(mapFile, "utf8")));
   rmSync(mapFile);
   return counts;
 }
 
+/** Returns the instructions per request. Cachegrind is faster than callgrind, but cannot name JIT code. */
+async function measureTotal(program: string, workload: string): Promise<number> {
+  const totals: number[] = [];
+  for (const iterations of iterationCounts) {
+    const { output } = await runValgrind(["cachegrind", "--cache-sim=no"], program, workload, iterations);
+    totals.push(Number(/^summary: (\d+)/m.exec(output)?.[1]));
+  }
+  return Math.round((totals[1] - totals[0]) / requestCount);
+}
+
 /** Returns the instructions per request of each function, in descending order. */
 async function measureCosts(program: string, workload: string): Promise<(readonly [string, number])[]> {
-  const shortRunCounts = await profileWorkload(program, dir, workload, iterationCounts[0]);
-  const longRunCounts = await profileWorkload(program, dir, workload, iterationCounts[1]);
+  const shortRunCounts = await profileWorkload(program, workload, iterationCounts[0]);
+  const longRunCounts = await profileWorkload(program, workload, iterationCounts[1]);
   const names = new Set([...shortRunCounts.keys(), ...longRunCounts.keys()]);
   const getCost = (name: string): number =>
     ((longRunCounts.get(name) ?? 0) - (shortRunCounts.get(name) ?? 0)) / requestCount;
@@ -171,8 +190,8 @@ async function compareWithCommit(
 ): Promise<void> {
   const baselineProgram = await bundleCommit(commit);
   for (const workload of workloads) {
-    const baselineTotal = sumCosts(await measureCosts(baselineProgram, workload));
-    const total = sumCosts(await measureCosts(program, workload));
+    const baselineTotal = await measureTotal(baselineProgram, workload);
+    const total = await measureTotal(program, workload);
     const increasePercent = (total / baselineTotal - 1) * 100;
     report(
       baselineTotal > 0 && total > 0 && increasePercent <= maxIncreasePercent,
