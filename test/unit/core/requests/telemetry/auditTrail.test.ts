@@ -42,6 +42,15 @@ describe("the audit log", () => {
     );
   });
 
+  it("names a user who authenticates between two writes", () => {
+    const { harness, lines } = createAuditedServer();
+    const client = harness.createSession();
+    client.callOk(OpCode.create, createEphemeralRequest("/a"));
+    client.callOk(OpCode.auth, { type: 0, scheme: "digest", auth: new TextEncoder().encode("bob:pw") });
+    client.callOk(OpCode.create, createEphemeralRequest("/b"));
+    expect(lines.map((line) => /\tuser=[^\t]*bob/.test(line))).to.deep.equal([false, true]);
+  });
+
   it("records pipelined writes in order, including a malformed write", () => {
     const { harness, lines } = createAuditedServer();
     const client = harness.createSession();
