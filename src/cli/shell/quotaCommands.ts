@@ -1,7 +1,10 @@
+import { Perms } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
+import type { ACL } from "../../../protocol/records/client.ts";
 import { NodeExistsError, NoNodeError } from "../../client/errors.ts";
 import { ignoreError } from "../../client/ignoreError.ts";
 import { openAcl } from "../../client/subtree/batchOps.ts";
+import { isRedactedAcl } from "../../client/subtree/znodeSource.ts";
 import { encodeUtf8 } from "../../core/auth/utf8AndLatin1.ts";
 import { parseLong } from "../../core/jvm/strings.ts";
 import {
@@ -12,6 +15,7 @@ import {
   StatsTrack,
 } from "../../core/tree/quota/statsTrack.ts";
 import { parseJavaInt } from "../../server/config/javaNumberParser.ts";
+import { getParentPath } from "../../util/znodePaths.ts";
 import { type ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
 import type { ShellOutput } from "./output.ts";
@@ -33,8 +37,18 @@ function withLimit(statsTrack: StatsTrack, name: string, value: bigint): StatsTr
   return StatsTrack.parse(encodeUtf8(`${statsTrack.toString()};${name}=${value}`));
 }
 
+/** DIFFERS: zkCli creates open znodes below a restricted parent, so that any client can lift the quota. */
+async function chooseChildAcl(client: RawClient, parent: string): Promise<readonly ACL[]> {
+  const acl = (await client.request(OpCode.getACL, parent, { path: client.toServerPath(parent) })).acl ?? [];
+  if (acl.length === 0 || acl.some(({ id, perms }) => id.scheme === "world" && (perms & Perms.CREATE) !== 0))
+    return openAcl;
+  // A hash that the server hides cannot be copied, so the creator takes its place.
+  return acl.map((entry) => (isRedactedAcl([entry]) ? { ...entry, id: { scheme: "auth", id: "" } } : entry));
+}
+
 async function createIfMissing(client: RawClient, path: string, data: Uint8Array | null): Promise<void> {
-  const record = { path: client.toServerPath(path), data, acl: openAcl, flags: 0 };
+  const acl = await chooseChildAcl(client, getParentPath(path));
+  const record = { path: client.toServerPath(path), data, acl, flags: 0 };
   await client.request(OpCode.create2, path, record).catch(ignoreError(NodeExistsError, null));
 }
 
