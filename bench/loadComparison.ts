@@ -30,7 +30,7 @@ import {
 } from "./servers.ts";
 import { createSlowDiskPrefix } from "./slowDisk.ts";
 import { median, printTable } from "./table.ts";
-import { createNodes } from "./treeFixture.ts";
+import { createNodes, setQuota } from "./treeFixture.ts";
 import { getWarmUpSeconds, warmUp, type Deployment } from "./warmUp.ts";
 
 reportConditionsOnExit();
@@ -252,9 +252,17 @@ async function measureRow(
   process.stderr.write(`${label} done\n`);
 }
 
+interface StandaloneOptions {
+  readonly hasTls?: boolean;
+  readonly hasAudit?: boolean;
+  /** Whether each row's znodes are under an enforced quota. */
+  readonly hasQuota?: boolean;
+  readonly deployment?: Deployment;
+}
+
 export async function measureStandaloneServers(
   allRows: readonly Row[],
-  { hasTls = false, deployment = "standalone" }: { hasTls?: boolean; deployment?: Deployment } = {},
+  { hasQuota = false, deployment = "standalone", ...serverOptions }: StandaloneOptions = {},
 ): Promise<void> {
   const rows = selectRows(allRows);
   if (rows.length === 0) return;
@@ -262,12 +270,18 @@ export async function measureStandaloneServers(
   for (const name of serverNames) {
     const dir = createBenchDir();
     // With its default backlog of 50, ZooKeeper would drop connection attempts, which then wait for a second.
-    const settings = { ...longSessionSettings, clientPortListenBacklog: "4096" };
+    const settings = {
+      ...longSessionSettings,
+      clientPortListenBacklog: "4096",
+      enforceQuota: String(hasQuota),
+    };
     const prefix = [
       ...(deployment === "oneCore" ? ["taskset", "-c", "0"] : []),
       ...(values["slow-ms"] === "0" ? [] : createSlowDiskPrefix(values["slow-ms"], dir)),
     ];
-    started.push({ name, server: await startBenchServer(name, { dir, settings, prefix, hasTls }) });
+    const server = await startBenchServer(name, { dir, settings, prefix, ...serverOptions });
+    if (hasQuota) for (const row of rows) await setQuota(server.client, `/${row.name}`);
+    started.push({ name, server });
   }
   const candidates = started.map(({ name, server }) => ({
     name,

@@ -1,5 +1,6 @@
 // Benchmarks small requests from one client or from many. Each connection has one request in flight, as in
-// most applications, except in the rows named `pipelined`. See loadComparison.ts for the options.
+// most applications, except in the rows named `pipelined`, `quota` and `audit`. See loadComparison.ts for the
+// options.
 //
 //   npm run bench -- ordinary [options] [get set sessions single-set ensemble-create one-core-get ...]
 import { measureEnsembles, measureStandaloneServers, printResults } from "./loadComparison.ts";
@@ -27,6 +28,14 @@ await measureStandaloneServers(
     { name: "one-core-set", title: "One core, `setData`", workload: "set", connections: 1000 },
   ],
   { deployment: "oneCore" },
+);
+await measureStandaloneServers(
+  [{ name: "quota-set", title: "`setData` under a quota", workload: "set", ...pipelined }],
+  { hasQuota: true },
+);
+await measureStandaloneServers(
+  [{ name: "audit-set", title: "`setData` with an audit file", workload: "set", ...pipelined }],
+  { hasAudit: true },
 );
 const ensembleSet = { title: "Three servers, `setData`", workload: "set" } as const;
 await measureEnsembles([

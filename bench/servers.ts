@@ -172,20 +172,27 @@ export interface BenchServer extends Server {
 interface BenchOptions extends Pick<ServerOptions, "dir" | "settings" | "prefix"> {
   /** Whether to open a second client port for TLS. */
   readonly hasTls?: boolean;
+  /** Whether to write an audit file. */
+  readonly hasAudit?: boolean;
 }
 
 export async function startBenchServer(
   name: ServerName,
-  { dir = createBenchDir(), settings, prefix = [], hasTls = false }: BenchOptions = {},
+  { dir = createBenchDir(), settings, prefix = [], hasTls = false, hasAudit = false }: BenchOptions = {},
 ): Promise<BenchServer> {
   if (name === "floor") await buildBaseline();
+  const auditFile = join(dir, "audit.log");
+  const auditProps = `-Dlogback.configurationFile=${join(import.meta.dirname, "audit.logback.xml")}`;
   const server = await createStandalone(basename(name), {
     dir,
     prefix,
     command: launchCommands[name],
     profile: "plain",
     // Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
-    environment: { APACHE_JVM: process.env["APACHE_JVM"] ?? "-Xmx1g" },
+    environment: {
+      APACHE_JVM: process.env["APACHE_JVM"] ?? "-Xmx1g",
+      ...(hasAudit && { APACHE_PROPS: auditProps, AUDIT_FILE: auditFile }),
+    },
   });
   const plainAddress = { host: "127.0.0.1", port: server.port };
   const address = hasTls
@@ -194,6 +201,7 @@ export async function startBenchServer(
   server.configure({
     maxClientCnxns: 0,
     ...(hasTls && { secureClientPort: address.port, ...tlsSettings }),
+    ...(hasAudit && { "audit.enable": "true", "audit.file": auditFile }),
     ...settings,
   });
   const startMs = performance.now();

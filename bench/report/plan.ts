@@ -32,6 +32,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     smoke: `${loadSmoke} --scale 0.05`,
     seconds: 670,
   },
+  features: { command: "ordinaryClients.ts --seconds 2 quota-set audit-set", smoke: loadSmoke, seconds: 150 },
   tls: {
     command: "heavy.ts --seconds 2 tls tls-sessions tls-newcomers",
     smoke: `${loadSmoke} --scale 0.125`,
