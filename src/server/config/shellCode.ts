@@ -16,12 +16,22 @@ const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(?:${READERS})[ 
 /** The only variable that ZooKeeper's scripts pass to clients. CLIENT_AUTH, say, can be the server's. */
 const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
-const DOUBLE_QUOTED = String.raw`"(?:[^"\\$]|\\[^]|\$\([^()]*\)|\$(?!\([^()]*\)))*"`;
-const WORD_PART = String.raw`${DOUBLE_QUOTED}|'[^']*'|\\[^]|[^\s;&|()"'\\]`;
-/** Matches a word that assigns the variable, also in `export "NAME=…"` and `: "${NAME:=…}"`. */
-const CLIENT_WORD = String.raw`(?="?(?:\$\{)?${CLIENT_NAME}[+:]?=)(?:${WORD_PART}|\([^)]*\))+`;
-/** Matches a comment, such a word, or captures another word. One pass keeps each from starting in another. */
-const TOKEN = new RegExp(String.raw`(?<!\S)#.*|${CLIENT_WORD}|((?:${WORD_PART})+)`, "g");
+/** Matches a comment, or captures an escape or a string that ends on its line. */
+const COMMENT = /(\\.|"(?:[^"\\\n]|\\.)*"|'[^'\n]*')|(?<![^\s;])#.*/g;
+/**
+ * A value continues only on a line that starts like an option. Only a shell can pair all quotes correctly, and
+ * this keeps a misread quote from hiding the next command.
+ */
+const CONTINUATION = String.raw`\n(?=\s*[-$"')])`;
+const ESCAPE = String.raw`\\(?:.|${CONTINUATION})`;
+const DOUBLE_QUOTED = String.raw`"(?:[^"\\\n]|${ESCAPE}|${CONTINUATION})*"`;
+const QUOTED = String.raw`${DOUBLE_QUOTED}|'(?:[^'\n]|${CONTINUATION})*'`;
+const VALUE = String.raw`(?:${QUOTED}|\((?:[^)\n]|${CONTINUATION})*\)|${ESCAPE}|[^\s;"'\\])*`;
+/** Also matches the quoted forms in `export "NAME=…"` and `: "${NAME:=…}"`. */
+const CLIENT_ASSIGNMENT = new RegExp(
+  String.raw`(?=["'](?:\$\{)?${CLIENT_NAME}[+:]?=)(?:${QUOTED})|(?<![\w.-])${CLIENT_NAME}[+:]?=${VALUE}`,
+  "g",
+);
 
 /** Returns true for the name of a variable that is meant for clients, or for an assignment to it. */
 export function isClientVariable(text: string): boolean {
@@ -41,8 +51,9 @@ export function collectCode(
   // The loop also visits the paths that it adds.
   const paths = new Set([...files.map(({ path }) => path), ...commands.flatMap(listInputFiles)]);
   for (const path of paths) {
-    const text = files.find((file) => file.path === path)?.convertedText ?? readScript(path);
-    const code = text.replace(TOKEN, (token, word?: string) => word ?? token.replace(/.+/g, ""));
+    const code = (files.find((file) => file.path === path)?.convertedText ?? readScript(path))
+      .replace(COMMENT, "$1")
+      .replace(CLIENT_ASSIGNMENT, (text) => text.replace(/.+/g, ""));
     if (code === "") continue;
     codeByPath.set(path, code);
     for (const [, args] of code.matchAll(READ_COMMAND))

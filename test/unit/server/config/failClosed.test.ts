@@ -49,6 +49,7 @@ describe("the security configuration", function () {
 
   const option = "-Dzookeeper.audit.enable=true";
   const assignment = `SERVER_JVMFLAGS="$SERVER_JVMFLAGS ${option}"`;
+  const password = "-Dzookeeper.ssl.keyStore.password=hunter2";
 
   describe("in java.env", () => {
     before(function () {
@@ -91,6 +92,9 @@ describe("the security configuration", function () {
       "after a missing program": `V=$(/missing/java -version)\n${assignment}`,
       "after the file opens descriptors": `exec 5>/dev/null 6>&5 7>&5 8>&5 9>&5\n${assignment}`,
       "next to a file with client options": `CLIENT_JVMFLAGS="-Xmx1g\n$(cat "$ZOOCFGDIR/client")"\n${assignment}`,
+      "next to a comment after an odd quote": `V="$(echo a | tr -d '"')"\n# JVMFLAGS=${password}\nA='b'\n${assignment}`,
+      "next to client options after a here-document": `: <<E\ndon't\nE\nCLIENT_JVMFLAGS="-Xmx1g \\\n  ${password}"\nA='b'\n${assignment}`,
+      "next to quoted client options": `export 'CLIENT_JVMFLAGS=-Xmx1g ${password}'\n${assignment}`,
       "from an array": `A=(-Xmx1g ${option})\nJVMFLAGS="\${A[*]}"`,
       "after an overwritten tuning option": `JVMFLAGS=-Dzookeeper.snapCount=5000\nJVMFLAGS=${option}`,
       "in UTF-16": Buffer.from(`\ufeff${assignment}\r\n`, "utf16le"),
@@ -103,7 +107,6 @@ describe("the security configuration", function () {
         expect(load().config.audit.enabled).to.equal(true);
       });
 
-    const password = "-Dzookeeper.ssl.keyStore.password=hunter2";
     /** The mistake is on line 2. */
     const rejectedCases: Record<string, string> = {
       "a failed condition for a sourced file": 'if missing-command; then . "$ZOOCFGDIR/extra"; fi',
@@ -180,6 +183,16 @@ describe("the security configuration", function () {
         const path = write("java.env", `A=1\n${text}`);
         expect(getError()).to.include(`${path} line 2:`).and.not.include("hunter2");
         expect(load({ isReadOnly: true }).warnings.join()).not.to.include("hunter2");
+      });
+
+    for (const line of [
+      `CLIENT_JVMFLAGS="-Dp=$(echo "$(echo a)" | tr -d '"')"`,
+      'echo "using CLIENT_JVMFLAGS=$CLIENT_JVMFLAGS"',
+      'CLIENT_JVMFLAGS="-Da=1\n  -Db=2 #z"',
+    ])
+      it(`prevents startup for a lost option after ${JSON.stringify(line)}`, () => {
+        write("java.env", `${line}\nif false; then\n  JVMFLAGS="${option}"\nfi\nA=1 # it's "done"`);
+        expect(getError()).to.include("the server would start without");
       });
 
     /** The failure is on line 2. */
