@@ -36,9 +36,10 @@ function createHiddenAclError(): Error {
 function replaceHiddenEntries(acl: AclEntry[], args: ConnectionArgs, hasLockZnode: boolean): AclEntry[] {
   const entries = acl.filter(({ scheme, id }) => scheme !== "digest" || !id.endsWith(":x"));
   if (entries.length === acl.length) return acl;
-  const ownIds = (buildConnectOptions(args).auth ?? [])
-    .filter(({ scheme }) => scheme === "digest")
-    .map(({ auth }) => `${String(auth).split(":")[0]}:x`);
+  const digests = (buildConnectOptions(args).auth ?? []).filter(({ scheme }) => scheme === "digest");
+  const ownIds = [...new Set(digests.map(({ auth }) => String(auth)))].map(
+    (auth) => `${auth.split(":")[0]}:x`,
+  );
   // A user has several entries while its password is being rotated.
   const hiddenIds = acl.filter((entry) => !entries.includes(entry)).map(({ id }) => id);
   const count = (ids: string[], id: string): number => ids.filter((other) => other === id).length;
