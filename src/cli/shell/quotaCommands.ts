@@ -38,12 +38,15 @@ function withLimit(statsTrack: StatsTrack, name: string, value: bigint): StatsTr
 }
 
 /** DIFFERS: zkCli creates open znodes below a restricted parent, so that any client can lift the quota. */
-async function chooseChildAcl(client: RawClient, parent: string): Promise<readonly ACL[]> {
+async function chooseChildAcl(client: RawClient, parent: string): Promise<ACL[]> {
   const acl = (await client.request(OpCode.getACL, parent, { path: client.toServerPath(parent) })).acl ?? [];
   if (acl.length === 0 || acl.some(({ id, perms }) => id.scheme === "world" && (perms & Perms.CREATE) !== 0))
     return openAcl;
-  // A hash that the server hides cannot be copied, so the creator takes its place.
-  return acl.map((entry) => (isRedactedAcl([entry]) ? { ...entry, id: { scheme: "auth", id: "" } } : entry));
+  if (!isRedactedAcl(acl)) return acl;
+  throw new CliError(
+    `cannot copy the ACL of ${parent}, because the server hides its digest hashes; authenticate as a user ` +
+      "with the admin permission on it",
+  );
 }
 
 async function createIfMissing(client: RawClient, path: string, data: Uint8Array | null): Promise<void> {
