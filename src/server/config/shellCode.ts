@@ -19,10 +19,10 @@ const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=
 /** Matches a comment, or captures an escape or a string that ends on its line. */
 const COMMENT = /(\\.|"(?:[^"\\\n]|\\.)*"|'[^'\n]*')|(?<![^\s;])#.*/g;
 /**
- * A value continues only on a line that starts like an option. Only a shell can pair all quotes correctly, and
- * this keeps a misread quote from hiding the next command.
+ * A value continues only on a line that does not start like a command. Only a shell can pair all quotes
+ * correctly, and this keeps a misread quote from hiding the next command.
  */
-const CONTINUATION = String.raw`\n(?=\s*[-$"')])`;
+const CONTINUATION = String.raw`\n(?=\s*[-$"')|\\\x60])`;
 const ESCAPE = String.raw`\\(?:.|${CONTINUATION})`;
 const DOUBLE_QUOTED = String.raw`"(?:[^"\\\n]|${ESCAPE}|${CONTINUATION})*"`;
 const QUOTED = String.raw`${DOUBLE_QUOTED}|'(?:[^'\n]|${CONTINUATION})*'`;

@@ -94,6 +94,7 @@ describe("the security configuration", function () {
       "next to a file with client options": `CLIENT_JVMFLAGS="-Xmx1g\n$(cat "$ZOOCFGDIR/client")"\n${assignment}`,
       "next to a comment after an odd quote": `V="$(echo a | tr -d '"')"\n# JVMFLAGS=${password}\nA='b'\n${assignment}`,
       "next to client options after a here-document": `: <<E\ndon't\nE\nCLIENT_JVMFLAGS="-Xmx1g \\\n  ${password}"\nA='b'\n${assignment}`,
+      "next to client options with an empty line": `CLIENT_JVMFLAGS="-Xmx1g \\\n  \\\n  ${password}"\n${assignment}`,
       "next to quoted client options": `export 'CLIENT_JVMFLAGS=-Xmx1g ${password}'\n${assignment}`,
       "from an array": `A=(-Xmx1g ${option})\nJVMFLAGS="\${A[*]}"`,
       "after an overwritten tuning option": `JVMFLAGS=-Dzookeeper.snapCount=5000\nJVMFLAGS=${option}`,
