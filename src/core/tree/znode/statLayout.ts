@@ -4,6 +4,7 @@ import {
   longScratchWords,
   lowWordIndex,
   highWordIndex,
+  isLittleEndian,
 } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 
@@ -111,24 +112,27 @@ export function writeWireStat(
   target: DataView,
   start: number,
 ): void {
-  target.setInt32(start, statBlock.getInt(offset));
-  target.setInt32(start + 4, statBlock.getInt(offset + 4));
-  target.setInt32(start + 8, statBlock.getInt(offset + 8));
-  target.setInt32(start + 12, statBlock.getInt(offset + 12));
-  target.setInt32(start + 16, statBlock.getInt(offset + 16));
-  target.setInt32(start + 20, statBlock.getInt(offset + 20));
-  target.setInt32(start + 24, statBlock.getInt(offset + 24));
-  target.setInt32(start + 28, statBlock.getInt(offset + 28));
-  target.setInt32(start + 32, statBlock.getInt(offset + StatOffset.version));
+  // Words that are read and written in native byte order keep their bytes, and need no swap.
+  const { words } = statBlock;
+  const first = offset >> 2;
+  target.setInt32(start, words[first], isLittleEndian);
+  target.setInt32(start + 4, words[first + 1], isLittleEndian);
+  target.setInt32(start + 8, words[first + 2], isLittleEndian);
+  target.setInt32(start + 12, words[first + 3], isLittleEndian);
+  target.setInt32(start + 16, words[first + 4], isLittleEndian);
+  target.setInt32(start + 20, words[first + 5], isLittleEndian);
+  target.setInt32(start + 24, words[first + 6], isLittleEndian);
+  target.setInt32(start + 28, words[first + 7], isLittleEndian);
+  target.setInt32(start + 32, words[first + (StatOffset.version >> 2)], isLittleEndian);
   // The stored cversion counts only child creations. Clients see the total of creations and deletions.
   target.setInt32(start + 36, (statBlock.getInt(offset + StatOffset.cversion) * 2 - childCount) | 0);
-  target.setInt32(start + 40, statBlock.getInt(offset + StatOffset.aversion));
-  target.setInt32(start + 44, statBlock.getInt(offset + StatOffset.ephemeralOwner));
-  target.setInt32(start + 48, statBlock.getInt(offset + StatOffset.ephemeralOwner + 4));
+  target.setInt32(start + 40, words[first + (StatOffset.aversion >> 2)], isLittleEndian);
+  target.setInt32(start + 44, words[first + (StatOffset.ephemeralOwner >> 2)], isLittleEndian);
+  target.setInt32(start + 48, words[first + (StatOffset.ephemeralOwner >> 2) + 1], isLittleEndian);
   target.setInt32(start + 52, dataLength);
   target.setInt32(start + 56, childCount);
-  target.setInt32(start + 60, statBlock.getInt(offset + StatOffset.pzxid));
-  target.setInt32(start + 64, statBlock.getInt(offset + StatOffset.pzxid + 4));
+  target.setInt32(start + 60, words[first + (StatOffset.pzxid >> 2)], isLittleEndian);
+  target.setInt32(start + 64, words[first + (StatOffset.pzxid >> 2) + 1], isLittleEndian);
 }
 
 export function readInt32(bytes: Uint8Array, offset: number): number {
