@@ -10,6 +10,7 @@ import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
 import { queryMemberStatus } from "../doctor/memberStatus.ts";
+import { wildcardHosts } from "../doctor/peerChecks.ts";
 import { hasSizeScan } from "../doctor/serverQuery.ts";
 import {
   createTargets,
@@ -44,7 +45,6 @@ interface Identity extends Pick<Member, "address" | "id"> {
 
 type Tls = TlsOptions | undefined;
 
-const wildcardHosts: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0:0:0:0:0:0:0:0"]);
 const unknownMember: Member = {
   address: null,
   id: null,
@@ -182,7 +182,8 @@ function getAddress(
 ): string | null {
   const [{ host }] = server.addresses;
   const address = tls === undefined ? server.clientAddress : server.secureClientAddress;
-  if (address) return formatHostPort(wildcardHosts.has(address.host) ? host : address.host, address.port);
+  if (address)
+    return formatHostPort(wildcardHosts.includes(address.host) ? host : address.host, address.port);
   if (servers.every((other) => other === server || other.addresses[0].host !== host))
     return formatHostPort(host, defaultPort);
   // A plaintext port also accepts TLS with port unification.
