@@ -143,6 +143,7 @@ export function checkStatus({ peer, core }: SimulatedProcess): string[] {
 
 function getServerStatusPairs({
   sessions,
+  expiry,
   connections,
   watches,
   resourceCounts,
@@ -154,7 +155,7 @@ function getServerStatusPairs({
   const watchers = [...watches.data.iterateByWatcher()]
     .map(([watcher]) => watcher)
     .filter(({ stale }) => !stale);
-  const queuedCount = sum(sessions.getBuckets().map(({ elements }) => elements.size));
+  const queuedCount = sum(expiry.getBuckets().map(({ elements }) => elements.size));
   return {
     "the connection count": [resourceCounts[0], connections.limits.count],
     "the expirable session count": [
