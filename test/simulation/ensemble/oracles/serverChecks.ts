@@ -155,7 +155,9 @@ function getServerStatusPairs({
   const watchers = [...watches.data.iterateByWatcher()]
     .map(([watcher]) => watcher)
     .filter(({ stale }) => !stale);
-  const queuedCount = sum(expiry.getBuckets().map(({ elements }) => elements.size));
+  // A member of the last release has no `expiry`.
+  const buckets = ((expiry as typeof expiry | undefined) ?? sessions).getBuckets();
+  const queuedCount = sum(buckets.map(({ elements }) => elements.size));
   return {
     "the connection count": [resourceCounts[0], connections.limits.count],
     "the expirable session count": [
