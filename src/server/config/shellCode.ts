@@ -17,7 +17,7 @@ const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(?:${READERS})[ 
 const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
 /** Matches a comment, or captures an escape or a string that ends on its line. */
-const COMMENT = /(\\.|"(?:[^"\\\n]|\\.)*"|'[^'\n]*')|(?<![^\s;])#.*/g;
+const COMMENT = /(\\.|"(?:[^"\\\n]|\\.)*"|'[^'\n]*')|(?<!\S)#.*/g;
 /**
  * A value continues only on a line that does not start like a command. Only a shell can pair all quotes
  * correctly, and this keeps a misread quote from hiding the next command.

@@ -196,6 +196,11 @@ describe("the security configuration", function () {
         expect(getError()).to.include("the server would start without");
       });
 
+    it("prevents startup for a lost option after a semicolon and a number sign in a string", () => {
+      write("java.env", `JVMFLAGS="-Xmx1g\n -Da=b;#c ${option}\n"\nJVMFLAGS=-Xmx2g`);
+      expect(getError()).to.include("the server would start without");
+    });
+
     /** The failure is on line 2. */
     const warningCases: Record<string, string> = {
       "a failed host name": "H=$(missing-command)",
