@@ -3,12 +3,7 @@
 import { existsSync, lstatSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { splitShellArgs } from "../../node/shellQuote.ts";
-import {
-  assertDecodableOutsideComments,
-  isPresent,
-  readTextFile,
-  readUserFile,
-} from "../../node/textFile.ts";
+import { assertDecodable, isPresent, readTextFile, readUserFile } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
@@ -18,6 +13,7 @@ import { findSettingSpec, isServerProperty } from "./settingsTable.ts";
 import { collectCode, isClientVariable } from "./shellCode.ts";
 import { findShellUser, runShellFiles, type ShellFile, type ShellResult } from "./shellEvaluation.ts";
 import { checkShellFailures, type ShellRun } from "./shellFailures.ts";
+import { stripShellCode } from "./shellScanner.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
 
 /** Files next to zoo.cfg that zkEnv.sh sources, in this order. */
@@ -265,7 +261,8 @@ function readShellFile(path: string, configFile: string): OptionsFile | null {
   let bytes = Buffer.alloc(0);
   let text: string;
   try {
-    text = assertDecodableOutsideComments(readTextFile(path, (name) => (bytes = readUserFile(name))));
+    text = readTextFile(path, (name) => (bytes = readUserFile(name)));
+    assertDecodable(stripShellCode(text));
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
     if (getErrorCode(error.cause) === "ENOENT")

@@ -6,6 +6,7 @@ import { readTextFile } from "../../node/textFile.ts";
 import { bytesPerMebibyte } from "../../util/byteSizes.ts";
 import type { Environment } from "./settingsStore.ts";
 import type { ShellCommand, ShellFile } from "./shellEvaluation.ts";
+import { stripShellCode } from "./shellScanner.ts";
 
 export const SUBSTITUTING_ASSIGNMENT =
   /^(?:(?:export|local|readonly|declare)(?: -\w+)* )?\w+\+?=.*(?:\$\(|`)/s;
@@ -16,22 +17,8 @@ const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(?:${READERS})[ 
 /** The only variable that ZooKeeper's scripts pass to clients. CLIENT_AUTH, say, can be the server's. */
 const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
-/** Matches a comment, or captures an escape or a string that ends on its line. */
-const COMMENT = /(\\.|"(?:[^"\\\n]|\\.)*"|'[^'\n]*')|(?<!\S)#.*/g;
-/**
- * A value continues only on a line that does not start like a command. Only a shell can pair all quotes
- * correctly, and this keeps a misread quote from hiding the next command.
- */
-const CONTINUATION = String.raw`\n(?=\s*[-$"')|\\\x60])`;
-const ESCAPE = String.raw`\\(?:.|${CONTINUATION})`;
-const DOUBLE_QUOTED = String.raw`"(?:[^"\\\n]|${ESCAPE}|${CONTINUATION})*"`;
-const QUOTED = String.raw`${DOUBLE_QUOTED}|'(?:[^'\n]|${CONTINUATION})*'`;
-const VALUE = String.raw`(?:${QUOTED}|\((?:[^)\n]|${CONTINUATION})*\)|${ESCAPE}|[^\s;"'\\])*`;
 /** Also matches the quoted forms in `export "NAME=…"` and `: "${NAME:=…}"`. */
-const CLIENT_ASSIGNMENT = new RegExp(
-  String.raw`(?=["'](?:\$\{)?${CLIENT_NAME}[+:]?=)(?:${QUOTED})|(?<![\w.-])${CLIENT_NAME}[+:]?=${VALUE}`,
-  "g",
-);
+const CLIENT_ASSIGNMENT = new RegExp(String.raw`^["']?(?:\$\{)?${CLIENT_NAME}["']?[+:]?=`);
 
 /** Returns true for the name of a variable that is meant for clients, or for an assignment to it. */
 export function isClientVariable(text: string): boolean {
@@ -51,9 +38,8 @@ export function collectCode(
   // The loop also visits the paths that it adds.
   const paths = new Set([...files.map(({ path }) => path), ...commands.flatMap(listInputFiles)]);
   for (const path of paths) {
-    const code = (files.find((file) => file.path === path)?.convertedText ?? readScript(path))
-      .replace(COMMENT, "$1")
-      .replace(CLIENT_ASSIGNMENT, (text) => text.replace(/.+/g, ""));
+    const text = files.find((file) => file.path === path)?.convertedText ?? readScript(path);
+    const code = stripShellCode(text, isClientWord);
     if (code === "") continue;
     codeByPath.set(path, code);
     for (const [, args] of code.matchAll(READ_COMMAND))
@@ -64,6 +50,11 @@ export function collectCode(
       }
   }
   return codeByPath;
+}
+
+/** An alias is for the operator's own shell. The argument of `eval` can contain further commands. */
+function isClientWord(word: string, previousWord: string | undefined): boolean {
+  return previousWord === "alias" || (previousWord !== "eval" && CLIENT_ASSIGNMENT.test(word));
 }
 
 /** Replaces the variables that have a value. */

@@ -1,0 +1,47 @@
+import { expect } from "chai";
+import { stripShellCode } from "../../../../src/server/config/shellScanner.ts";
+
+describe("the shell scanner", () => {
+  /** The scanner must remove exactly the text between « and ». Words that start with X= are selected. */
+  const scripts = [
+    "a «# it's»\nb «# \"»",
+    "a=1;«# b»",
+    "a#b $# ${#a} ${a#b} ${a:- #b} \\# '#' \" #\" $'\\' #' «# c»",
+    'a="$(sed "s/ #.*//" f) b" «# c»',
+    'a="b\n # c" «# "d"»',
+    'a="b `«# it\'s»` c" «# d»',
+    'a="$(b «# )"»\n) #" «# c»',
+    "a \\\n«# b»",
+    "a=b\\\n#c",
+    "a=$(b)#c",
+    "a=(b «# )»\n c) «# d»",
+    "case a in *)«# b»\n;; esac",
+    'a="$(case b in c) d " #" ;; (e) f ;; esac) #" «# g»',
+    "a=$((1 << (2 + 16#f)))\n((b <<= 1)) «# c»",
+    "a <<<b\n«X=1»",
+    "a <<E <<-'F G' «# b»\nit's # c\n«  # d»\nE\n\"\n\tF G\n«X=1»",
+    "echo $${ «# a»",
+    '«X="a $(tr -d \'"\' <f) b"» c; d',
+    '«X="${X:-"a b"}"»&& c',
+    "«X=$(cat <<E\nit's )\nE\n)»; a",
+    "«X=`cat <<E\nit's\nE`»; a",
+    "«X=(a # b\nc)» d",
+    "«X=a\\\nb» c",
+    "export \\\n«X=a»",
+    'a="$(«X=1» b) c"',
+    'echo "a X=$b"; c="d"',
+    "a=it's «# b»",
+    'X="a; b',
+    'X="$(a"; b',
+  ];
+  for (const script of scripts)
+    it(`reads ${JSON.stringify(script)}`, () => {
+      const code = stripShellCode(script.replace(/[«»]/g, ""), (word) => word.startsWith("X="));
+      expect(code).to.equal(script.replace(/«[^»]*»/g, (text) => text.replace(/[^\n]+/g, "")));
+    });
+
+  it("accepts any depth of nesting", () => {
+    const script = '"$('.repeat(100_000);
+    expect(stripShellCode(script)).to.equal(script);
+  });
+});
