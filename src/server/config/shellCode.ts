@@ -17,8 +17,10 @@ const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(?:${READERS})[ 
 /** The only variable that ZooKeeper's scripts pass to clients. CLIENT_AUTH, say, can be the server's. */
 const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
-/** Also matches the quoted forms in `export "NAME=…"` and `: "${NAME:=…}"`. */
-const CLIENT_ASSIGNMENT = new RegExp(String.raw`^["']?(?:\$\{)?${CLIENT_NAME}["']?[+:]?=`);
+/** Also matches the forms in `export "NAME"=…` and `: "${NAME:=…}"`. */
+const CLIENT_ASSIGNMENT = new RegExp(String.raw`(?<![\w.-])${CLIENT_NAME}["']?[+:]?=`);
+/** Matches a line that starts like a command, or an assignment. A missing quote puts those into a value. */
+const NEXT_COMMAND = /\n[ \t]*[A-Za-z_.[]|[\s;"'][A-Z][A-Z\d_]*\+?=|(?<!CLIENT_)JVMFLAGS\+?=/;
 
 /** Returns true for the name of a variable that is meant for clients, or for an assignment to it. */
 export function isClientVariable(text: string): boolean {
@@ -39,7 +41,7 @@ export function collectCode(
   const paths = new Set([...files.map(({ path }) => path), ...commands.flatMap(listInputFiles)]);
   for (const path of paths) {
     const text = files.find((file) => file.path === path)?.convertedText ?? readScript(path);
-    const code = stripShellCode(text, isClientWord);
+    const code = stripShellCode(text, findClientAssignment);
     if (code === "") continue;
     codeByPath.set(path, code);
     for (const [, args] of code.matchAll(READ_COMMAND))
@@ -52,9 +54,12 @@ export function collectCode(
   return codeByPath;
 }
 
-/** An alias is for the operator's own shell. The argument of `eval` can contain further commands. */
-function isClientWord(word: string, previousWord: string | undefined): boolean {
-  return previousWord === "alias" || (previousWord !== "eval" && CLIENT_ASSIGNMENT.test(word));
+/** The assignment can also be inside the word, as in an alias or in text that is written to a client's file. */
+function findClientAssignment(word: string, previousWord?: string): [start: number, end: number] | null {
+  const start = word.search(CLIENT_ASSIGNMENT);
+  if (start < 0 || (start > 0 && previousWord !== "alias" && /^\w+\+?=/.test(word))) return null;
+  const length = word.slice(start).search(NEXT_COMMAND);
+  return [start, length < 0 ? word.length : start + length];
 }
 
 /** Replaces the variables that have a value. */

@@ -1,8 +1,13 @@
 // Finds the comments and words of a shell script. A complete parser would add a fifth to the code that every
 // test server loads. The scanner accepts any text, because scripts also read files that are not scripts.
 
-/** Decides about a word, given the previous word of the same command. Words include their quotes. */
-export type WordFilter = (word: string, previousWord: string | undefined) => boolean;
+/**
+ * Returns the part of a word to remove, given the previous word of the same command. Words include their
+ * quotes. Each line of a here-document counts as one word.
+ */
+export type WordFilter = (word: string, previousWord?: string) => Range | null;
+
+type Range = readonly [start: number, end: number];
 
 /** A script, subshell, command substitution or array, or else a string or another expansion. */
 interface Scope {
@@ -32,24 +37,29 @@ const COMMAND_TOKEN = new RegExp(
 const WORD_SEPARATOR = /^[ \t\n;&|<>()]/;
 const COMMAND_SEPARATOR = /^[\n;&|()]/;
 
-/** Removes the comments, and the words that the filter selects. The line numbers are unchanged. */
-export function stripShellCode(text: string, shouldRemove: WordFilter = () => false): string {
-  return new ShellScanner(`${text}\n`, shouldRemove).scan().slice(0, -1);
+/**
+ * Removes the comments, and what the filter selects. The line numbers are unchanged. Text that its author
+ * sees as a comment counts as one in a here-document, and on a line of its own in a string.
+ */
+export function stripShellCode(text: string, filter: WordFilter = () => null): string {
+  return new ShellScanner(`${text}\n`, filter)
+    .scan()
+    .slice(0, -1)
+    .replace(/^([ \t]*)#.*/gm, "$1");
 }
 
 class ShellScanner {
   private readonly text: string;
-  private readonly shouldRemove: WordFilter;
+  private readonly filter: WordFilter;
   private readonly scopes: Scope[] = [];
-  /** Ordered ranges that do not overlap. */
-  private readonly removedRanges: [start: number, end: number][] = [];
+  private readonly removedRanges: Range[] = [];
   /** The here-documents that start on the next line. */
   private readonly hereDocuments: HereDocument[] = [];
   private position = 0;
 
-  constructor(text: string, shouldRemove: WordFilter) {
+  constructor(text: string, filter: WordFilter) {
     this.text = text;
-    this.shouldRemove = shouldRemove;
+    this.filter = filter;
   }
 
   scan(): string {
@@ -61,8 +71,10 @@ class ShellScanner {
     }
     let code = "";
     let offset = 0;
-    for (const [start, end] of this.removedRanges) {
-      code += this.text.slice(offset, start) + this.text.slice(start, end).replace(/[^\n]+/g, "");
+    for (const [start, end] of this.removedRanges.sort((a, b) => a[0] - b[0])) {
+      if (end <= offset) continue;
+      code += this.text.slice(offset, start);
+      code += this.text.slice(Math.max(offset, start), end).replace(/[^\n]+/g, "");
       offset = end;
     }
     return code + this.text.slice(offset);
@@ -79,9 +91,10 @@ class ShellScanner {
     const start = this.position;
     const [token, dash, delimiter] = this.read(COMMAND_TOKEN);
     if (token === "\\\n") return;
-    if (token === "#" && scope.wordStart === null) {
+    // After these operators, a number sign is more often part of a pattern or a password than a comment.
+    if (token === "#" && scope.wordStart === null && !/[&|(]/.test(this.text.charAt(start - 1))) {
       this.readLine(scope);
-      this.remove(start, this.position);
+      this.removedRanges.push([start, this.position]);
       return;
     }
     if (WORD_SEPARATOR.test(token) || token === scope.closingToken) this.endWord(scope, start);
@@ -99,14 +112,18 @@ class ShellScanner {
   private endWord(scope: Scope, end: number): void {
     if (scope.wordStart === null) return;
     const word = this.text.slice(scope.wordStart, end);
-    if (this.shouldRemove(word, scope.words.at(-1))) this.remove(scope.wordStart, end);
+    this.filterWord(word, scope.wordStart, scope.words.at(-1));
     if (word === "in" && scope.words.at(-2) === "case") scope.caseDepth++;
     else if (word === "esac" && scope.caseDepth > 0) scope.caseDepth--;
     scope.words.push(word);
     scope.wordStart = null;
   }
 
-  /** Removes the lines that look like comments, because the reader of the document usually ignores them. */
+  private filterWord(word: string, start: number, previousWord?: string): void {
+    const range = this.filter(word, previousWord);
+    if (range !== null) this.removedRanges.push([start + range[0], start + range[1]]);
+  }
+
   private skipHereDocuments(scope: Scope): void {
     for (const { delimiter, ignoresTabs } of this.hereDocuments.splice(0))
       while (this.position < this.text.length) {
@@ -115,7 +132,9 @@ class ShellScanner {
         if (this.text[this.position] !== "\n") return;
         this.position++;
         if ((ignoresTabs ? line.replace(/^\t+/, "") : line) === delimiter) break;
-        if (/^\s*#/.test(line)) this.remove(start, this.position);
+        this.filterWord(line, start);
+        const commentIndex = line.search(/(?<!\S)#/);
+        if (commentIndex >= 0) this.removedRanges.push([start + commentIndex, this.position]);
       }
   }
 
@@ -145,10 +164,5 @@ class ShellScanner {
     const match = pattern.exec(this.text) ?? [this.text.slice(this.position)];
     this.position += match[0].length;
     return match as [string];
-  }
-
-  private remove(start: number, end: number): void {
-    while ((this.removedRanges.at(-1)?.[0] ?? -1) >= start) this.removedRanges.pop();
-    this.removedRanges.push([start, end]);
   }
 }

@@ -97,7 +97,9 @@ describe("the security configuration", function () {
       "next to client options with an empty line": `CLIENT_JVMFLAGS="-Xmx1g \\\n  \\\n  ${password}"\n${assignment}`,
       "next to quoted client options": `export 'CLIENT_JVMFLAGS=-Xmx1g ${password}'\n${assignment}`,
       "next to client options with nested quotes": `CLIENT_JVMFLAGS="-Dp=$(echo a | tr -d '"') ${password}"\n${assignment}`,
-      "next to client options in a here-document": `CLIENT_JVMFLAGS=$(cat <<E\nit's ${password}\nE\n)\n${assignment}`,
+      "next to client options in a here-document": `CLIENT_JVMFLAGS=$(cat <<E\n-Dp=it's ${password}\nE\n)\n${assignment}`,
+      "next to a file that it writes for clients": `cat >/dev/null <<E\nexport CLIENT_JVMFLAGS="${password}"\nE\necho "export CLIENT_JVMFLAGS='${password}'"\n${assignment}`,
+      "next to a comment in a string": `A="\n# ${password}\n"\n${assignment}`,
       "next to an alias for a client": `alias cli='CLIENT_JVMFLAGS="${password}" zkCli.sh'\n${assignment}`,
       "next to a Latin-1 comment after a semicolon": Buffer.from(`${assignment};# f\xfcr`, "latin1"),
       "from an array": `A=(-Xmx1g ${option})\nJVMFLAGS="\${A[*]}"`,
@@ -139,6 +141,8 @@ describe("the security configuration", function () {
       "a variable with a number sign in nested quotes": `A="$(echo a | sed "s/ #.*//") ${option}"`,
       "a variable after a message about client options": `echo "using CLIENT_JVMFLAGS=$B"; A="${option}"`,
       "a variable after evaluated client options": `eval "CLIENT_JVMFLAGS=-Xmx1g; A=${option}"`,
+      "a variable with a command for a client": `A="$(CLIENT_JVMFLAGS=-Xmx1g echo) ${option}"`,
+      "a missing line break after client options": `CLIENT_JVMFLAGS="-Xmx1g"SERVER_JVMFLAGS="${option}"`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
@@ -201,6 +205,16 @@ describe("the security configuration", function () {
       it(`prevents startup for a lost option after ${JSON.stringify(line)}`, () => {
         write("java.env", `${line}\nif false; then\n  JVMFLAGS="${option}"\nfi\nA=1 # it's "done"`);
         expect(getError()).to.include("the server would start without");
+      });
+
+    for (const text of [
+      `CLIENT_JVMFLAGS="-Xmx1g\nSERVER_JVMFLAGS="${option}`,
+      `export CLIENT_JVMFLAGS="-Dp=a"b"\nexport SERVER_JVMFLAGS="${password}"b"`,
+      `CLIENT_JVMFLAGS='-Xmx1g\nif true; then ${assignment}; fi\n# don't`,
+    ])
+      it(`prevents startup if an unpaired quote hides the option in ${JSON.stringify(text)}`, () => {
+        const path = write("java.env", text);
+        expect(getError()).to.include(`${path} line 2: the server would start without`);
       });
 
     it("prevents startup for a lost option after a semicolon and a number sign in a string", () => {

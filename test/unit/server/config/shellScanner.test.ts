@@ -8,18 +8,19 @@ describe("the shell scanner", () => {
     "a=1;«# b»",
     "a#b $# ${#a} ${a#b} ${a:- #b} \\# '#' \" #\" $'\\' #' «# c»",
     'a="$(sed "s/ #.*//" f) b" «# c»',
-    'a="b\n # c" «# "d"»',
+    'a="b\nb # c\n «# c»\n" «# "d"»',
     'a="b `«# it\'s»` c" «# d»',
     'a="$(b «# )"»\n) #" «# c»',
     "a \\\n«# b»",
-    "a=b\\\n#c",
+    "a=b\\\nc#d",
     "a=$(b)#c",
     "a=(b «# )»\n c) «# d»",
     "case a in *)«# b»\n;; esac",
     'a="$(case b in c) d " #" ;; (e) f ;; esac) #" «# g»',
     "a=$((1 << (2 + 16#f)))\n((b <<= 1)) «# c»",
     "a <<<b\n«X=1»",
-    "a <<E <<-'F G' «# b»\nit's # c\n«  # d»\nE\n\"\n\tF G\n«X=1»",
+    "a <<E <<-'F G' «# b»\nit's a#c «# d»\n«X=a b»\nE\n\"\n\tF G\n«X=1»",
+    "[[ $a =~ ^(#|$) ]] && b=c&#d «# e»",
     "echo $${ «# a»",
     '«X="a $(tr -d \'"\' <f) b"» c; d',
     '«X="${X:-"a b"}"»&& c',
@@ -36,7 +37,9 @@ describe("the shell scanner", () => {
   ];
   for (const script of scripts)
     it(`reads ${JSON.stringify(script)}`, () => {
-      const code = stripShellCode(script.replace(/[«»]/g, ""), (word) => word.startsWith("X="));
+      const code = stripShellCode(script.replace(/[«»]/g, ""), (word) =>
+        word.startsWith("X=") ? [0, word.length] : null,
+      );
       expect(code).to.equal(script.replace(/«[^»]*»/g, (text) => text.replace(/[^\n]+/g, "")));
     });
 
