@@ -1,5 +1,6 @@
 // Measures this checkout beside ZooKeeper, and writes docs/benchmarks.md, its chart, and the figures in the
-// README and the sizing guide. Linux only. See README.md in this directory.
+// README and the sizing guide. The results directory gets a full report. Linux only. See README.md in this
+// directory.
 //
 //   npm run bench -- [--out DIR] [--fresh] [--smoke] [--render RESULTS_DIR]
 import { execFileSync } from "node:child_process";
@@ -11,6 +12,7 @@ import { getLauncher, repoRoot } from "../compat/harness/paths.ts";
 import {
   generatedSections,
   renderPages,
+  renderReport,
   replaceSection,
   type PartlyGeneratedPage,
   type Run,
@@ -94,9 +96,11 @@ async function main(): Promise<void> {
       throw new Error("the figures of a smoke run must not replace the manual's; add --out DIR");
   };
   requireOutputDir(values.smoke);
-  const run = readRun(values.render ?? (await measure(values.smoke, values.fresh)));
+  const resultsDir = values.render ?? (await measure(values.smoke, values.fresh));
+  const run = readRun(resultsDir);
   requireOutputDir(run.isSmoke);
-  for (const [name, text] of Object.entries(renderPages(run, readPage))) {
+  const files = { ...renderPages(run, readPage), [resolve(resultsDir, "report.md")]: renderReport(run) };
+  for (const [name, text] of Object.entries(files)) {
     const path = resolve(values.out ?? repoRoot, name);
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, text);

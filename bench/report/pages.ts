@@ -12,7 +12,14 @@ import {
 } from "./measurements.ts";
 import type { Step } from "./plan.ts";
 import type { Setup } from "./setup.ts";
-import { formatTable, formatValue, renderGrid, renderList, renderSlowerCases } from "./tables.ts";
+import {
+  formatTable,
+  formatValue,
+  renderGrid,
+  renderList,
+  renderSlowerCases,
+  renderWorstCases,
+} from "./tables.ts";
 
 export interface Run {
   readonly setup: Setup;
@@ -137,7 +144,7 @@ function wrap(text: string): string {
 
 /**
  * Replaces each `{{field}}` within a paragraph, and the paragraphs `{{headlines}}`, `{{ceilings}}`,
- * `{{slower}}`, and `{{grid|list <metrics> <selector>...}}`.
+ * `{{slower}}`, `{{worst}}`, and `{{grid|list <metrics> <selector>...}}`.
  */
 export function fillTemplate(
   template: string,
@@ -152,6 +159,7 @@ export function fillTemplate(
     if (kind === "grid") return renderGrid(selected, metricNames);
     if (kind === "list") return renderList(selected);
     if (kind === "slower") return renderSlowerCases(measurements);
+    if (kind === "worst") return renderWorstCases(measurements);
     if (kind === "headlines") return renderHeadlineTable(measurements);
     if (kind === "ceilings") return renderCeilingTable(measurements);
     return wrap(
@@ -184,19 +192,31 @@ export function replaceSection(page: PartlyGeneratedPage, text: string, body: st
   return text.replace(pattern, () => `\n${body}\n`);
 }
 
+function listMeasurements({ steps }: Run): Measurement[] {
+  return collectMeasurements(
+    steps.flatMap(({ benchmark, samples }) => samples.map((sample) => ({ ...sample, benchmark }))),
+  );
+}
+
+function renderTemplate(name: string, run: Run): string {
+  const template = readFileSync(join(import.meta.dirname, name), "utf8");
+  return fillTemplate(template, listFields(run), listMeasurements(run));
+}
+
+/** Returns the report with all results, which is not published. */
+export function renderReport(run: Run): string {
+  return renderTemplate("report.template", run);
+}
+
 /** Returns the text of each generated file by its path in the repository. */
 export function renderPages(
   run: Run,
   readPage: (page: PartlyGeneratedPage) => string,
 ): Record<string, string> {
-  const measurements = collectMeasurements(
-    run.steps.flatMap(({ benchmark, samples }) => samples.map((sample) => ({ ...sample, benchmark }))),
-  );
-  const render = (name: string): string =>
-    fillTemplate(readFileSync(join(import.meta.dirname, name), "utf8"), listFields(run), measurements);
+  const render = (name: string): string => renderTemplate(name, run);
   return {
     "docs/benchmarks.md": render("benchmarks.template"),
-    "docs/pictures/benchmarks.svg": renderHeadlineChart(measurements),
+    "docs/pictures/benchmarks.svg": renderHeadlineChart(listMeasurements(run)),
     "README.md": replaceSection("README.md", readPage("README.md"), render("readme.template")),
     "docs/sizing.md": replaceSection("docs/sizing.md", readPage("docs/sizing.md"), render("sizing.template")),
   };

@@ -55,13 +55,30 @@ export function renderGrid(measurements: readonly Measurement[], metricNames: re
   return formatTable([["Workload", "Server", ...titles], ...rows], 2);
 }
 
+function isClear(measurement: Measurement): boolean {
+  return getAdvantageRange(measurement)[1] < 1;
+}
+
+function countSlowerCases(measurements: readonly Measurement[]): string {
+  const count = listSlowerCases(measurements).length;
+  return `Zabra's median is worse than ZooKeeper's in ${count} of the run's ${measurements.length} measurements.`;
+}
+
+/** Renders the worst case of each metric, unless the ranges of the two servers overlap. */
+export function renderWorstCases(measurements: readonly Measurement[]): string {
+  const cases = listSlowerCases(measurements).filter(isClear);
+  const worstCases = cases.filter((entry) => entry === cases.find(({ metric }) => metric === entry.metric));
+  const introduction = "The table has each metric's worst case among those where the ranges do not overlap.";
+  const summary = countSlowerCases(measurements);
+  return cases.length === 0 ? summary : `${summary}\n${introduction}\n\n${renderList(worstCases)}`;
+}
+
 export function renderSlowerCases(measurements: readonly Measurement[]): string {
   const cases = listSlowerCases(measurements);
-  const isClear = (measurement: Measurement): boolean => getAdvantageRange(measurement)[1] < 1;
   const renderGroup = (introduction: string, group: readonly Measurement[]): string[] =>
     group.length === 0 ? [] : [introduction, renderList(group)];
   return [
-    `Zabra's median is worse than ZooKeeper's in ${cases.length} of the run's ${measurements.length} measurements.`,
+    countSlowerCases(measurements),
     ...renderGroup(
       "In these cases, Zabra's best round is worse than ZooKeeper's worst round:",
       cases.filter(isClear),

@@ -50,6 +50,18 @@ describe("the benchmark report", () => {
       ]);
     });
 
+    it("is reduced to the worst clear case of each metric for the manual", () => {
+      const page = fillTemplate("{{worst}}", {}, [
+        createMeasurement("slow", "throughput", [8], [10]),
+        createMeasurement("slowest", "throughput", [5], [10]),
+        createMeasurement("noisy", "throughput", [1, 2, 11], [10, 10, 10]),
+        createMeasurement("late", "maxMs", [11], [10]),
+        createMeasurement("small", "memoryMb", [1], [10]),
+      ]);
+      expect(page).to.include("in 4 of the run's 5 measurements");
+      expect(page.match(/(?<=^\| )[a-z]+/gm)).to.deep.equal(["slowest", "late"]);
+    });
+
     it("contains measurements that no table shows", () => {
       const page = fillTemplate("{{list throughput load}}\n\n{{slower}}", {}, [
         createMeasurement("get", "throughput", [2], [1]),
