@@ -6,21 +6,34 @@ import { readTextFile } from "../../node/textFile.ts";
 import { bytesPerMebibyte } from "../../util/byteSizes.ts";
 import type { Environment } from "./settingsStore.ts";
 import type { ShellCommand, ShellFile } from "./shellEvaluation.ts";
-import { stripShellCode } from "./shellScanner.ts";
+import { stripPlainText, stripShellCode } from "./shellScanner.ts";
 
 export const SUBSTITUTING_ASSIGNMENT =
   /^(?:(?:export|local|readonly|declare)(?: -\w+)* )?\w+\+?=.*(?:\$\(|`)/s;
-const READERS = String.raw`\.|source|(?:ba|da)?sh|cat|grep|sed|awk|head`;
+const SCRIPT_READERS = String.raw`\.|source|(?:ba|da)?sh`;
+const SCRIPT_READER_NAME = new RegExp(`^(?:${SCRIPT_READERS})$`);
+const READERS = `${SCRIPT_READERS}|cat|grep|sed|awk|head`;
 const READER_NAME = new RegExp(`^(?:${READERS})$`);
-/** Matches a command or a redirection that reads files, and captures its arguments. */
-const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(?:${READERS})[ \t]|<)([^;&|<>\n]+)`, "g");
+/** Matches a command or a redirection that reads files, and captures its name and arguments. */
+const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(${READERS})[ \t]|<)([^;&|<>\n]+)`, "g");
 /** The only variable that ZooKeeper's scripts pass to clients. CLIENT_AUTH, say, can be the server's. */
 const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
 /** Also matches the forms in `export "NAME"=…` and `: "${NAME:=…}"`. */
 const CLIENT_ASSIGNMENT = new RegExp(String.raw`(?<![\w.-])${CLIENT_NAME}["']?[+:]?=`);
-/** Matches a line that starts like a command, or an assignment. A missing quote puts those into a value. */
-const NEXT_COMMAND = /\n[ \t]*[A-Za-z_.[]|[\s;"'][A-Z][A-Z\d_]*\+?=|(?<!CLIENT_)JVMFLAGS\+?=/;
+/**
+ * Matches an assignment of other JVM options, or a line that sources a file or passes an option to a function.
+ * Inside a value for clients, these show that a quote or a line break is missing.
+ */
+const OTHER_OPTIONS = new RegExp(
+  String.raw`(?<![\w.-])(?!${CLIENT_NAME})(?=\w*JVM|\w+\+?=["'(]?[\s\\]*(?:-|\$\{?\w*(?:FLAG|OPT)))\w+\+?=` +
+    String.raw`|\n[ \t]*(?:\. |source |\w+ ["']?-D)`,
+);
+
+interface InputFile {
+  readonly path: string;
+  readonly isScript: boolean;
+}
 
 /** Returns true for the name of a variable that is meant for clients, or for an assignment to it. */
 export function isClientVariable(text: string): boolean {
@@ -37,18 +50,25 @@ export function collectCode(
   values: Environment,
 ): Map<string, string> {
   const codeByPath = new Map<string, string>();
+  const inputs = [
+    ...files.map(({ path }) => ({ path, isScript: true })),
+    ...commands.flatMap(listInputFiles),
+  ];
+  const scriptPaths = new Set(inputs.filter(({ isScript }) => isScript).map(({ path }) => path));
   // The loop also visits the paths that it adds.
-  const paths = new Set([...files.map(({ path }) => path), ...commands.flatMap(listInputFiles)]);
+  const paths = new Set(inputs.map(({ path }) => path));
   for (const path of paths) {
     const text = files.find((file) => file.path === path)?.convertedText ?? readScript(path);
-    const code = stripShellCode(text, findClientAssignment);
+    const code = (scriptPaths.has(path) ? stripShellCode : stripPlainText)(text, findClientAssignment);
     if (code === "") continue;
     codeByPath.set(path, code);
-    for (const [, args] of code.matchAll(READ_COMMAND))
+    for (const [, reader = "", args] of code.matchAll(READ_COMMAND))
       for (const arg of splitShellArgs(args)) {
         const name = expandVariables(arg, values).replace(/[)`"]+$/, "");
         // A directory that only the shell can compute is usually the script's own.
-        paths.add(resolve(dirname(path), !isAbsolute(name) && /[$`]/.test(name) ? basename(name) : name));
+        const input = resolve(dirname(path), !isAbsolute(name) && /[$`]/.test(name) ? basename(name) : name);
+        paths.add(input);
+        if (SCRIPT_READER_NAME.test(reader)) scriptPaths.add(input);
       }
   }
   return codeByPath;
@@ -58,7 +78,7 @@ export function collectCode(
 function findClientAssignment(word: string, previousWord?: string): [start: number, end: number] | null {
   const start = word.search(CLIENT_ASSIGNMENT);
   if (start < 0 || (start > 0 && previousWord !== "alias" && /^\w+\+?=/.test(word))) return null;
-  const length = word.slice(start).search(NEXT_COMMAND);
+  const length = word.slice(start).search(OTHER_OPTIONS);
   return [start, length < 0 ? word.length : start + length];
 }
 
@@ -71,12 +91,18 @@ function expandVariables(text: string, values: Environment): string {
 }
 
 /** Includes executed scripts, which cannot set the caller's variables, unless their output is assigned. */
-function listInputFiles({ file, text, directory, expandedCommands }: ShellCommand): string[] {
-  const names = expandedCommands.flatMap(([program = "", ...args]) => {
-    if (READER_NAME.test(basename(program))) return args;
-    return /^[^=]*\//.test(program) && !SUBSTITUTING_ASSIGNMENT.test(text) ? [program] : [];
+function listInputFiles({ file, text, directory, expandedCommands }: ShellCommand): InputFile[] {
+  const inputs = expandedCommands.flatMap(([program = "", ...args]) => {
+    const reader = basename(program);
+    if (READER_NAME.test(reader))
+      return args.map((arg) => ({
+        path: resolve(directory, arg),
+        isScript: SCRIPT_READER_NAME.test(reader),
+      }));
+    const isExecuted = /^[^=]*\//.test(program) && !SUBSTITUTING_ASSIGNMENT.test(text);
+    return isExecuted ? [{ path: resolve(directory, program), isScript: true }] : [];
   });
-  return [file, ...(isClientVariable(text) ? [] : names.map((name) => resolve(directory, name)))];
+  return [{ path: file, isScript: true }, ...(isClientVariable(text) ? [] : inputs)];
 }
 
 /** Returns "" if the file is not a readable script. */

@@ -1,10 +1,8 @@
 // Finds the comments and words of a shell script. A complete parser would add a fifth to the code that every
-// test server loads. The scanner accepts any text, because scripts also read files that are not scripts.
+// test server loads. The scanner accepts any text, and leaves syntax errors to the shell.
+import { stripLineComments } from "../../node/textFile.ts";
 
-/**
- * Returns the part of a word to remove, given the previous word of the same command. Words include their
- * quotes. Each line of a here-document counts as one word.
- */
+/** Returns the part of a word to remove, given the previous word of the command. Words include their quotes. */
 export type WordFilter = (word: string, previousWord?: string) => Range | null;
 
 type Range = readonly [start: number, end: number];
@@ -37,22 +35,35 @@ const COMMAND_TOKEN = new RegExp(
 const WORD_SEPARATOR = /^[ \t\n;&|<>()]/;
 const COMMAND_SEPARATOR = /^[\n;&|()]/;
 
-/**
- * Removes the comments, and what the filter selects. The line numbers are unchanged. Text that its author
- * sees as a comment counts as one in a here-document, and on a line of its own in a string.
- */
+/** Removes the comments, and what the filter selects. The line numbers are unchanged. */
 export function stripShellCode(text: string, filter: WordFilter = () => null): string {
-  return new ShellScanner(`${text}\n`, filter)
-    .scan()
-    .slice(0, -1)
-    .replace(/^([ \t]*)#.*/gm, "$1");
+  const code = new ShellScanner(`${text}\n`, filter).scan().slice(0, -1);
+  // What looks like a comment on a later line of a string is usually removed by another command. A
+  // quote could end the string, unless it is an apostrophe inside a word.
+  return code.replace(/^([^"'#\n]*)(?<!\S)#(?:[^"'\n]|\b'\b)*$/gm, "$1");
+}
+
+/**
+ * Like {@link stripShellCode}, for a here-document or a file that is not a script. Its quotes need not be
+ * paired, so each line counts as one word, together with the lines that continue it.
+ */
+export function stripPlainText(text: string, filter: WordFilter): string {
+  return stripLineComments(text).replace(/(?:[^\n]|(?<=\\)\n|\n(?=[ \t]+-))+/g, (line) => {
+    const [start, end] = filter(line) ?? [0, 0];
+    return line.slice(0, start) + keepLineBreaks(line.slice(start, end)) + line.slice(end);
+  });
+}
+
+function keepLineBreaks(text: string): string {
+  return text.replace(/[^\n]+/g, "");
 }
 
 class ShellScanner {
   private readonly text: string;
   private readonly filter: WordFilter;
   private readonly scopes: Scope[] = [];
-  private readonly removedRanges: Range[] = [];
+  /** A range is removed, unless it has a replacement. */
+  private readonly edits: [...Range, replacement?: string][] = [];
   /** The here-documents that start on the next line. */
   private readonly hereDocuments: HereDocument[] = [];
   private position = 0;
@@ -71,10 +82,13 @@ class ShellScanner {
     }
     let code = "";
     let offset = 0;
-    for (const [start, end] of this.removedRanges.sort((a, b) => a[0] - b[0])) {
+    for (const [start, end, replacement] of this.edits.sort((a, b) => a[0] - b[0])) {
       if (end <= offset) continue;
       code += this.text.slice(offset, start);
-      code += this.text.slice(Math.max(offset, start), end).replace(/[^\n]+/g, "");
+      code +=
+        start >= offset && replacement !== undefined
+          ? replacement
+          : keepLineBreaks(this.text.slice(Math.max(offset, start), end));
       offset = end;
     }
     return code + this.text.slice(offset);
@@ -91,10 +105,10 @@ class ShellScanner {
     const start = this.position;
     const [token, dash, delimiter] = this.read(COMMAND_TOKEN);
     if (token === "\\\n") return;
-    // After these operators, a number sign is more often part of a pattern or a password than a comment.
-    if (token === "#" && scope.wordStart === null && !/[&|(]/.test(this.text.charAt(start - 1))) {
+    if (token === "(" && scope.words.at(-1) === "=~") return this.openScope(")", false);
+    if (token === "#" && scope.wordStart === null) {
       this.readLine(scope);
-      this.removedRanges.push([start, this.position]);
+      this.edits.push([start, this.position]);
       return;
     }
     if (WORD_SEPARATOR.test(token) || token === scope.closingToken) this.endWord(scope, start);
@@ -103,7 +117,7 @@ class ShellScanner {
 
     if (token === scope.closingToken && (token !== ")" || scope.caseDepth === 0)) this.scopes.pop();
     else if (token === "(" || token === "=(") this.openScope(")", true);
-    else if (token === "\n") this.skipHereDocuments(scope);
+    else if (token === "\n") this.scanHereDocuments(scope);
     else if (delimiter !== undefined)
       this.hereDocuments.push({ delimiter: delimiter.replace(/['"\\]/g, ""), ignoresTabs: dash === "-" });
     else this.openNestedScope(token);
@@ -112,30 +126,29 @@ class ShellScanner {
   private endWord(scope: Scope, end: number): void {
     if (scope.wordStart === null) return;
     const word = this.text.slice(scope.wordStart, end);
-    this.filterWord(word, scope.wordStart, scope.words.at(-1));
+    const range = this.filter(word, scope.words.at(-1));
+    if (range !== null) this.edits.push([scope.wordStart + range[0], scope.wordStart + range[1]]);
     if (word === "in" && scope.words.at(-2) === "case") scope.caseDepth++;
     else if (word === "esac" && scope.caseDepth > 0) scope.caseDepth--;
     scope.words.push(word);
     scope.wordStart = null;
   }
 
-  private filterWord(word: string, start: number, previousWord?: string): void {
-    const range = this.filter(word, previousWord);
-    if (range !== null) this.removedRanges.push([start + range[0], start + range[1]]);
-  }
-
-  private skipHereDocuments(scope: Scope): void {
-    for (const { delimiter, ignoresTabs } of this.hereDocuments.splice(0))
-      while (this.position < this.text.length) {
-        const start = this.position;
+  private scanHereDocuments(scope: Scope): void {
+    for (const { delimiter, ignoresTabs } of this.hereDocuments.splice(0)) {
+      const start = this.position;
+      for (let isDone = false; !isDone;) {
         const line = this.readLine(scope);
-        if (this.text[this.position] !== "\n") return;
+        if (this.text[this.position] !== "\n") break;
         this.position++;
-        if ((ignoresTabs ? line.replace(/^\t+/, "") : line) === delimiter) break;
-        this.filterWord(line, start);
-        const commentIndex = line.search(/(?<!\S)#/);
-        if (commentIndex >= 0) this.removedRanges.push([start + commentIndex, this.position]);
+        isDone = (ignoresTabs ? line.replace(/^\t+/, "") : line) === delimiter;
       }
+      this.edits.push([
+        start,
+        this.position,
+        stripPlainText(this.text.slice(start, this.position), this.filter),
+      ]);
+    }
   }
 
   /** A closing backtick also ends a comment or a here-document. */

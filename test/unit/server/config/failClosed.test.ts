@@ -99,7 +99,8 @@ describe("the security configuration", function () {
       "next to client options with nested quotes": `CLIENT_JVMFLAGS="-Dp=$(echo a | tr -d '"') ${password}"\n${assignment}`,
       "next to client options in a here-document": `CLIENT_JVMFLAGS=$(cat <<E\n-Dp=it's ${password}\nE\n)\n${assignment}`,
       "next to a file that it writes for clients": `cat >/dev/null <<E\nexport CLIENT_JVMFLAGS="${password}"\nE\necho "export CLIENT_JVMFLAGS='${password}'"\n${assignment}`,
-      "next to a comment in a string": `A="\n# ${password}\n"\n${assignment}`,
+      "next to client options with assignments and pipelines": `CLIENT_JVMFLAGS="-Dp=$(env A=1 echo a |\n  tr a b) -Dn='CN=a, OU=b' ${password}"\n${assignment}`,
+      "next to a comment in a string": `A="\n-Xmx1g # ${password}\n"\n${assignment}`,
       "next to an alias for a client": `alias cli='CLIENT_JVMFLAGS="${password}" zkCli.sh'\n${assignment}`,
       "next to a Latin-1 comment after a semicolon": Buffer.from(`${assignment};# f\xfcr`, "latin1"),
       "from an array": `A=(-Xmx1g ${option})\nJVMFLAGS="\${A[*]}"`,
@@ -209,6 +210,7 @@ describe("the security configuration", function () {
 
     for (const text of [
       `CLIENT_JVMFLAGS="-Xmx1g\nSERVER_JVMFLAGS="${option}`,
+      `CLIENT_JVMFLAGS="-Xmx1g\nadd_option ${option}"`,
       `export CLIENT_JVMFLAGS="-Dp=a"b"\nexport SERVER_JVMFLAGS="${password}"b"`,
       `CLIENT_JVMFLAGS='-Xmx1g\nif true; then ${assignment}; fi\n# don't`,
     ])
@@ -216,6 +218,14 @@ describe("the security configuration", function () {
         const path = write("java.env", text);
         expect(getError()).to.include(`${path} line 2: the server would start without`);
       });
+
+    it("does not apply the shell's syntax to a file that is only read", () => {
+      write("java.env", 'A=$(cat "$ZOOCFGDIR/data")');
+      write("data", `P=a"b\nCLIENT_JVMFLAGS="-Xmx1g ${password}"\nit's\nQ="c" # ${option}\nit's`);
+      expect(getError()).to.equal("started");
+      const path = write("data", `-Dp=a;#b ${option}`);
+      expect(getError()).to.include(`${path} line 1: the server would start without`);
+    });
 
     it("prevents startup for a lost option after a semicolon and a number sign in a string", () => {
       write("java.env", `JVMFLAGS="-Xmx1g\n -Da=b;#c ${option}\n"\nJVMFLAGS=-Xmx2g`);
