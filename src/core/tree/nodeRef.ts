@@ -37,6 +37,9 @@ export interface PathLookup {
   readonly crc: number | undefined;
 }
 
+/** An earlier lookup that the tree can verify and reuse. */
+export type SlotHint = Pick<PathLookup, "slot" | "hash">;
+
 /**
  * Values computed for a znode while its write request was prepared. The tree reuses them when it applies the
  * transaction.
