@@ -218,6 +218,15 @@ export const invariantMutants: Mutants = {
       },
     ],
   },
+  "general: the ephemeral znodes of a pending session close stay visible to writes": {
+    patches: [
+      {
+        file: "requests/writes/outstandingChanges.ts",
+        before: "this.#closingSessions.has(tree.getOwner(slot))",
+        after: "false",
+      },
+    ],
+  },
   "general: a failed multi leaves its pending ephemeral changes": {
     patches: [
       {

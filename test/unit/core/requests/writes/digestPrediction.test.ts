@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import fc from "fast-check";
+import { ErrorCode } from "../../../../../protocol/errorCodes.ts";
 import { JuteReader } from "../../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import type { CreateRequest } from "../../../../../protocol/records/client.ts";
@@ -87,6 +88,25 @@ describe("digest prediction", () => {
         closeSessionTxnEnabled ? ["/dir/applied", "/dir/under-way", "/empty-soon/last"] : null,
       );
     }
+  });
+
+  it("treats committed ephemeral nodes as deleted while their session's close is in flight", () => {
+    const harness = new CoreHarness();
+    const owner = harness.createSession();
+    const other = harness.createSession();
+    for (const path of ["/changed", "/recreated", "/unchanged"]) owner.create(path, null, 1);
+    other.create("/other", null, 1);
+    const set = (path: string): number => other.send(OpCode.setData, { path, data: null, version: -1 });
+    const xids = [set("/changed")];
+    owner.send(OpCode.closeSession, {});
+    xids.push(set("/changed"), set("/unchanged"), set("/other"));
+    xids.push(other.send(OpCode.create, { path: "/recreated", data: null, acl: openAcl, flags: 1 }));
+    expect(harness.server.prep.changes.getEphemerals(owner.sessionId)).to.deep.equal([]);
+    harness.settle();
+    const { OK, NONODE } = ErrorCode;
+    expect(xids.map((xid) => other.takeReply(xid).err)).to.deep.equal([OK, NONODE, NONODE, OK, OK]);
+    expect(harness.server.tree.getEphemerals(other.sessionId)).to.have.members(["/other", "/recreated"]);
+    verifyLoggedDigests(harness, defaultPrepOptions);
   });
 
   it("lists a recreated node in closeSession in the same order as ZooKeeper", () => {
