@@ -18,20 +18,22 @@ const busyThresholdOpsPerSecond = 3000;
  */
 export function keepYoungGenerationSmall(): (core: ZooKeeperServer) => void {
   let isGrowthDisabled = true;
-  let lastSample = { sampledAtMs: -Infinity, opCount: 0, clientCount: 0 };
+  let lastSample = { sampledAtMs: -Infinity, opCount: 0, clientCount: 0, nodeCount: 0 };
   setGcFlag("semi-space-growth-factor", 1);
-  return ({ metrics, lastProcessedZxid, timeouts, connections }) => {
+  return ({ metrics, lastProcessedZxid, timeouts, connections, tree: { nodeCount } }) => {
     if (!isGrowthDisabled) return;
     const sampledAtMs = monotonicMs();
     if (sampledAtMs - lastSample.sampledAtMs < 250) return;
     const opCount = metrics.ops.total + getCounter(lastProcessedZxid);
     const clientCount = timeouts.size + connections.size;
-    // Client connects and disconnects do not count as load.
-    const opsSinceLastSample =
-      opCount - lastSample.opCount - 2 * Math.abs(clientCount - lastSample.clientCount);
+    // Client connects and disconnects do not count as load. One request can create or delete many znodes.
+    const opsSinceLastSample = Math.max(
+      opCount - lastSample.opCount - 2 * Math.abs(clientCount - lastSample.clientCount),
+      Math.abs(nodeCount - lastSample.nodeCount),
+    );
     isGrowthDisabled =
       (opsSinceLastSample * 1000) / (sampledAtMs - lastSample.sampledAtMs) < busyThresholdOpsPerSecond;
-    lastSample = { sampledAtMs, opCount, clientCount };
+    lastSample = { sampledAtMs, opCount, clientCount, nodeCount };
     if (!isGrowthDisabled) setGcFlag("semi-space-growth-factor", 2);
   };
 }
