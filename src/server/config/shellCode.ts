@@ -6,7 +6,7 @@ import { readTextFile } from "../../node/textFile.ts";
 import { bytesPerMebibyte } from "../../util/byteSizes.ts";
 import type { Environment } from "./settingsStore.ts";
 import type { ShellCommand, ShellFile } from "./shellEvaluation.ts";
-import { stripPlainText, stripShellCode } from "./shellScanner.ts";
+import { stripPlainText, stripShellCode, type WordFilter } from "./shellScanner.ts";
 
 export const SUBSTITUTING_ASSIGNMENT =
   /^(?:(?:export|local|readonly|declare)(?: -\w+)* )?\w+\+?=.*(?:\$\(|`)/s;
@@ -21,13 +21,13 @@ const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
 /** Also matches the forms in `export "NAME"=…` and `: "${NAME:=…}"`. */
 const CLIENT_ASSIGNMENT = new RegExp(String.raw`(?<![\w.-])${CLIENT_NAME}["']?[+:]?=`);
-/**
- * Matches an assignment of other JVM options, or a line that sources a file or passes an option to a function.
- * Inside a value for clients, these show that a quote or a line break is missing.
- */
+/** Matches an assignment of other JVM options. Inside a value for clients, it lacks a line break or a quote. */
 const OTHER_OPTIONS = new RegExp(
-  String.raw`(?<![\w.-])(?!${CLIENT_NAME})(?=\w*JVM|\w+\+?=["'(]?[\s\\]*(?:-|\$\{?\w*(?:FLAG|OPT)))\w+\+?=` +
-    String.raw`|\n[ \t]*(?:\. |source |\w+ ["']?-D)`,
+  String.raw`(?<![\w.:-])(?!${CLIENT_NAME})(?:\w*JVMFLAGS[+:]?=|\w+\+?=["'(]?(?:-|\$\{?\w*(?:FLAG|OPT)))`,
+);
+/** Matches code that copies the options for clients to the server, which ends their exemption. */
+const COPY_TO_SERVER = new RegExp(
+  String.raw`JVM_?FLAGS?\+?=(?:(?!JVM_?FLAGS?\+?=)[^\n;]|\n(?=[ \t]*[-$]))*\$\{?${CLIENT_NAME}\b`,
 );
 
 interface InputFile {
@@ -48,6 +48,7 @@ export function collectCode(
   files: readonly ShellFile[],
   commands: readonly ShellCommand[],
   values: Environment,
+  filter: WordFilter = findClientAssignment,
 ): Map<string, string> {
   const codeByPath = new Map<string, string>();
   const inputs = [
@@ -59,8 +60,10 @@ export function collectCode(
   const paths = new Set(inputs.map(({ path }) => path));
   for (const path of paths) {
     const text = files.find((file) => file.path === path)?.convertedText ?? readScript(path);
-    const code = (scriptPaths.has(path) ? stripShellCode : stripPlainText)(text, findClientAssignment);
+    const code = (scriptPaths.has(path) ? stripShellCode : stripPlainText)(text, filter);
     if (code === "") continue;
+    if (filter === findClientAssignment && COPY_TO_SERVER.test(code))
+      return collectCode(files, commands, values, () => null);
     codeByPath.set(path, code);
     for (const [, reader = "", args] of code.matchAll(READ_COMMAND))
       for (const arg of splitShellArgs(args)) {

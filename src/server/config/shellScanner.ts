@@ -2,17 +2,24 @@
 // test server loads. The scanner accepts any text, and leaves syntax errors to the shell.
 import { stripLineComments } from "../../node/textFile.ts";
 
-/** Returns the part of a word to remove, given the previous word of the command. Words include their quotes. */
+/**
+ * Returns the part of a word to remove, given the previous word of the command. Words include their quotes. A
+ * missing quote turns commands into a string, so the filter gets a string only as far as its lines start like
+ * a list of options. A command substitution can have any lines.
+ */
 export type WordFilter = (word: string, previousWord?: string) => Range | null;
 
 type Range = readonly [start: number, end: number];
 
 /** A script, subshell, command substitution or array, or else a string or another expansion. */
 interface Scope {
-  readonly hasCommands: boolean;
+  /** The scope whose word contains this string or expansion. Null for a scope with commands. */
+  readonly owner: Scope | null;
   readonly closingToken: string;
   /** The position of the unfinished word. */
   wordStart: number | null;
+  /** The position in the unfinished word from which the filter does not get it. */
+  wordLimit: number | null;
   words: string[];
   /** The number of open `case` commands, in which a parenthesis ends a pattern. */
   caseDepth: number;
@@ -21,6 +28,8 @@ interface Scope {
 interface HereDocument {
   readonly delimiter: string;
   readonly ignoresTabs: boolean;
+  /** The variable to which `read` assigns the document. */
+  readonly variable: string | undefined;
 }
 
 const EXPANSION = String.raw`\\[^]|\$\$|\$\(\(?|\$\{`;
@@ -31,6 +40,14 @@ const EXPANSION_TOKEN = new RegExp(`${EXPANSION}|${SINGLE_QUOTED}|[^]`, "y");
 const COMMAND_TOKEN = new RegExp(
   String.raw`${EXPANSION}|${SINGLE_QUOTED}|<<<|${HERE_DOCUMENT}|[=(]\(|[^]`,
   "y",
+);
+/** Matches a line break before more options, or in the middle of one. */
+const CONTINUATION = String.raw`(?:(?<=\S\\)\n|\n(?=[ \t]*[-$"'\x60\\#}\n]))`;
+const CONTINUATION_AT = new RegExp(CONTINUATION, "y");
+/** Matches a line and its continuations. A quote inside a word is an ordinary character. */
+const PLAIN_LINE = new RegExp(
+  String.raw`(?:(?<![^\s=])(["'])(?:(?!\1)[^\n]|${CONTINUATION})*\1(?![^\s;])|(?<=\\)\n|[^\n])+`,
+  "g",
 );
 const WORD_SEPARATOR = /^[ \t\n;&|<>()]/;
 const COMMAND_SEPARATOR = /^[\n;&|()]/;
@@ -48,7 +65,7 @@ export function stripShellCode(text: string, filter: WordFilter = () => null): s
  * paired, so each line counts as one word, together with the lines that continue it.
  */
 export function stripPlainText(text: string, filter: WordFilter): string {
-  return stripLineComments(text).replace(/(?:[^\n]|(?<=\\)\n|\n(?=[ \t]+-))+/g, (line) => {
+  return stripLineComments(text).replace(PLAIN_LINE, (line) => {
     const [start, end] = filter(line) ?? [0, 0];
     return line.slice(0, start) + keepLineBreaks(line.slice(start, end)) + line.slice(end);
   });
@@ -63,7 +80,7 @@ class ShellScanner {
   private readonly filter: WordFilter;
   private readonly scopes: Scope[] = [];
   /** A range is removed, unless it has a replacement. */
-  private readonly edits: [...Range, replacement?: string][] = [];
+  private readonly edits: [...Range, replacement?: string | undefined][] = [];
   /** The here-documents that start on the next line. */
   private readonly hereDocuments: HereDocument[] = [];
   private position = 0;
@@ -77,8 +94,8 @@ class ShellScanner {
     this.openScope("", true);
     while (this.position < this.text.length) {
       const scope = this.scopes[this.scopes.length - 1];
-      if (scope.hasCommands) this.scanCommandToken(scope);
-      else this.scanQuotedToken(scope);
+      if (scope.owner === null) this.scanCommandToken(scope);
+      else this.scanQuotedToken(scope.closingToken, scope.owner);
     }
     let code = "";
     let offset = 0;
@@ -94,8 +111,9 @@ class ShellScanner {
     return code + this.text.slice(offset);
   }
 
-  private scanQuotedToken({ closingToken }: Scope): void {
+  private scanQuotedToken(closingToken: string, owner: Scope): void {
     const [token] = this.read(closingToken === '"' ? STRING_TOKEN : EXPANSION_TOKEN);
+    this.limitWord(owner, token);
     if (token === closingToken) this.scopes.pop();
     else if (token === "(" && closingToken === ")") this.openScope(")", false);
     else this.openNestedScope(token);
@@ -112,30 +130,46 @@ class ShellScanner {
       return;
     }
     if (WORD_SEPARATOR.test(token) || token === scope.closingToken) this.endWord(scope, start);
-    else scope.wordStart ??= start;
+    else {
+      scope.wordStart ??= start;
+      this.limitWord(scope, token);
+    }
     if (COMMAND_SEPARATOR.test(token)) scope.words = [];
 
     if (token === scope.closingToken && (token !== ")" || scope.caseDepth === 0)) this.scopes.pop();
     else if (token === "(" || token === "=(") this.openScope(")", true);
     else if (token === "\n") this.scanHereDocuments(scope);
     else if (delimiter !== undefined)
-      this.hereDocuments.push({ delimiter: delimiter.replace(/['"\\]/g, ""), ignoresTabs: dash === "-" });
+      this.hereDocuments.push({
+        delimiter: delimiter.replace(/['"\\]/g, ""),
+        ignoresTabs: dash === "-",
+        variable: scope.words.slice(0, 3).includes("read") ? scope.words.at(-1) : undefined,
+      });
     else this.openNestedScope(token);
+  }
+
+  /** Checks the line breaks in the token that was just read. */
+  private limitWord(scope: Scope, token: string): void {
+    for (let index = token.indexOf("\n"); index >= 0; index = token.indexOf("\n", index + 1)) {
+      const position = this.position - token.length + index;
+      CONTINUATION_AT.lastIndex = position;
+      if (!CONTINUATION_AT.test(this.text)) scope.wordLimit ??= position;
+    }
   }
 
   private endWord(scope: Scope, end: number): void {
     if (scope.wordStart === null) return;
-    const word = this.text.slice(scope.wordStart, end);
+    const word = this.text.slice(scope.wordStart, scope.wordLimit ?? end);
     const range = this.filter(word, scope.words.at(-1));
     if (range !== null) this.edits.push([scope.wordStart + range[0], scope.wordStart + range[1]]);
     if (word === "in" && scope.words.at(-2) === "case") scope.caseDepth++;
     else if (word === "esac" && scope.caseDepth > 0) scope.caseDepth--;
     scope.words.push(word);
-    scope.wordStart = null;
+    scope.wordStart = scope.wordLimit = null;
   }
 
   private scanHereDocuments(scope: Scope): void {
-    for (const { delimiter, ignoresTabs } of this.hereDocuments.splice(0)) {
+    for (const { delimiter, ignoresTabs, variable } of this.hereDocuments.splice(0)) {
       const start = this.position;
       for (let isDone = false; !isDone;) {
         const line = this.readLine(scope);
@@ -143,11 +177,9 @@ class ShellScanner {
         this.position++;
         isDone = (ignoresTabs ? line.replace(/^\t+/, "") : line) === delimiter;
       }
-      this.edits.push([
-        start,
-        this.position,
-        stripPlainText(this.text.slice(start, this.position), this.filter),
-      ]);
+      const text = this.text.slice(start, this.position);
+      const isSelected = variable !== undefined && this.filter(`${variable}=`) !== null;
+      this.edits.push([start, this.position, isSelected ? undefined : stripPlainText(text, this.filter)]);
     }
   }
 
@@ -168,7 +200,9 @@ class ShellScanner {
   }
 
   private openScope(closingToken: string, hasCommands: boolean): void {
-    this.scopes.push({ hasCommands, closingToken, wordStart: null, words: [], caseDepth: 0 });
+    const parent = this.scopes.at(-1);
+    const owner = hasCommands ? null : (parent?.owner ?? parent ?? null);
+    this.scopes.push({ owner, closingToken, wordStart: null, wordLimit: null, words: [], caseDepth: 0 });
   }
 
   /** Consumes a match of a sticky pattern that matches at every position. */

@@ -100,6 +100,9 @@ describe("the security configuration", function () {
       "next to client options in a here-document": `CLIENT_JVMFLAGS=$(cat <<E\n-Dp=it's ${password}\nE\n)\n${assignment}`,
       "next to a file that it writes for clients": `cat >/dev/null <<E\nexport CLIENT_JVMFLAGS="${password}"\nE\necho "export CLIENT_JVMFLAGS='${password}'"\n${assignment}`,
       "next to client options with assignments and pipelines": `CLIENT_JVMFLAGS="-Dp=$(env A=1 echo a |\n  tr a b) -Dn='CN=a, OU=b' ${password}"\n${assignment}`,
+      "next to client options from several commands": `CLIENT_JVMFLAGS="-XX:JVMCIThreads=2 $(\n  echo -Da=1\n  echo ${password}\n)"\n${assignment}`,
+      "next to client options from read": `read -r -d '' CLIENT_JVMFLAGS <<E || true\n${password}\nE\n${assignment}`,
+      "through the client options": `CLIENT_JVMFLAGS=${option}\nSERVER_JVMFLAGS="$CLIENT_JVMFLAGS"`,
       "next to a comment in a string": `A="\n-Xmx1g # ${password}\n"\n${assignment}`,
       "next to an alias for a client": `alias cli='CLIENT_JVMFLAGS="${password}" zkCli.sh'\n${assignment}`,
       "next to a Latin-1 comment after a semicolon": Buffer.from(`${assignment};# f\xfcr`, "latin1"),
@@ -144,6 +147,7 @@ describe("the security configuration", function () {
       "a variable after evaluated client options": `eval "CLIENT_JVMFLAGS=-Xmx1g; A=${option}"`,
       "a variable with a command for a client": `A="$(CLIENT_JVMFLAGS=-Xmx1g echo) ${option}"`,
       "a missing line break after client options": `CLIENT_JVMFLAGS="-Xmx1g"SERVER_JVMFLAGS="${option}"`,
+      "an overwritten copy of the client options": `CLIENT_JVMFLAGS=${option}\nJVMFLAGS="-Da=1 $CLIENT_JVMFLAGS"\nJVMFLAGS=-Xmx1g`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
@@ -211,6 +215,7 @@ describe("the security configuration", function () {
     for (const text of [
       `CLIENT_JVMFLAGS="-Xmx1g\nSERVER_JVMFLAGS="${option}`,
       `CLIENT_JVMFLAGS="-Xmx1g\nadd_option ${option}"`,
+      `CLIENT_JVMFLAGS="-Xmx1g\n: \${JVMFLAG:=${option}}\nA=b"`,
       `export CLIENT_JVMFLAGS="-Dp=a"b"\nexport SERVER_JVMFLAGS="${password}"b"`,
       `CLIENT_JVMFLAGS='-Xmx1g\nif true; then ${assignment}; fi\n# don't`,
     ])
@@ -369,6 +374,7 @@ describe("the security configuration", function () {
       'return\n. "$ZOOCFGDIR/extra"',
       'if false; then . "$(dirname "${BASH_SOURCE[0]}")/extra"; fi',
       "[ -f ./extra ] && . ./extra",
+      "CLIENT_JVMFLAGS='-Xmx1g\n[ -f $ZOOCFGDIR/extra ] && . $ZOOCFGDIR/extra\n# it's",
       'A=$(<"$ZOOCFGDIR/extra")',
       'for f in "$ZOOCFGDIR"/ext*; do cat "$f" | while read -r o; do JVMFLAGS=$o; done; done',
     ])
