@@ -314,7 +314,8 @@ function findLostOption(runs: readonly DirectoryRun[], settings: Settings): Zabr
           `${path} line ${code.slice(0, index).split("\n").length}: the server would start without ${option}, ` +
             "because this option does not reach SERVER_JVMFLAGS",
           "to use the option, append it to that variable or set it in zoo.cfg; otherwise remove it, comment " +
-            "it out, or assign it only in CLIENT_JVMFLAGS or in a file that is sourced only if it exists",
+            "it out, or assign it in a file that is sourced only if it exists. An option for clients belongs in " +
+            "CLIENT_JVMFLAGS, whose lines must start with options, and which no other variable may copy",
         );
   return null;
 }

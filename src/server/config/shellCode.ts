@@ -21,14 +21,13 @@ const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
 /** Also matches the forms in `export "NAME"=…` and `: "${NAME:=…}"`. */
 const CLIENT_ASSIGNMENT = new RegExp(String.raw`(?<![\w.-])${CLIENT_NAME}["']?[+:]?=`);
-/** Matches an assignment of other JVM options. Inside a value for clients, it lacks a line break or a quote. */
+/** Matches an assignment of other JVM options, which a missing line break can join to a value for clients. */
 const OTHER_OPTIONS = new RegExp(
   String.raw`(?<![\w.:-])(?!${CLIENT_NAME})(?:\w*JVMFLAGS[+:]?=|\w+\+?=["'(]?(?:-|\$\{?\w*(?:FLAG|OPT)))`,
 );
-/** Matches code that copies the options for clients to the server, which ends their exemption. */
-const COPY_TO_SERVER = new RegExp(
-  String.raw`JVM_?FLAGS?\+?=(?:(?!JVM_?FLAGS?\+?=)[^\n;]|\n(?=[ \t]*[-$]))*\$\{?${CLIENT_NAME}\b`,
-);
+/** Matches a copy of the options for clients to a variable that may be for the server. */
+const COPY_TO_SERVER =
+  /(?<![\w.-])(?!\w*CLI)\w+\+?=(?:(?!\s\w+\+?=)[^\n;]|\n(?=[ \t]*[-$]))*?\$\{?CLIENT_JVM/i;
 
 interface InputFile {
   readonly path: string;
@@ -42,7 +41,8 @@ export function isClientVariable(text: string): boolean {
 
 /**
  * Returns each file's code without comments and assignments for clients. The line numbers are unchanged. An
- * existing file is included even if the command that reads it did not run.
+ * existing file is included even if the command that reads it did not run. If the files copy the options for
+ * clients to the server, those assignments stay.
  */
 export function collectCode(
   files: readonly ShellFile[],
@@ -77,7 +77,7 @@ export function collectCode(
   return codeByPath;
 }
 
-/** The assignment can also be inside the word, as in an alias or in text that is written to a client's file. */
+/** The assignment can also be inside the word, as in an alias or in text for a client's file. */
 function findClientAssignment(word: string, previousWord?: string): [start: number, end: number] | null {
   const start = word.search(CLIENT_ASSIGNMENT);
   if (start < 0 || (start > 0 && previousWord !== "alias" && /^\w+\+?=/.test(word))) return null;

@@ -44,6 +44,7 @@ const COMMAND_TOKEN = new RegExp(
 /** Matches a line break before more options, or in the middle of one. */
 const CONTINUATION = String.raw`(?:(?<=\S\\)\n|\n(?=[ \t]*[-$"'\x60\\#}\n]))`;
 const CONTINUATION_AT = new RegExp(CONTINUATION, "y");
+const OTHER_LINE_BREAK = new RegExp(`(?!${CONTINUATION})\\n`);
 /** Matches a line and its continuations. A quote inside a word is an ordinary character. */
 const PLAIN_LINE = new RegExp(
   String.raw`(?:(?<![^\s=])(["'])(?:(?!\1)[^\n]|${CONTINUATION})*\1(?![^\s;])|(?<=\\)\n|[^\n])+`,
@@ -80,7 +81,7 @@ class ShellScanner {
   private readonly filter: WordFilter;
   private readonly scopes: Scope[] = [];
   /** A range is removed, unless it has a replacement. */
-  private readonly edits: [...Range, replacement?: string | undefined][] = [];
+  private readonly edits: [...Range, replacement?: string][] = [];
   /** The here-documents that start on the next line. */
   private readonly hereDocuments: HereDocument[] = [];
   private position = 0;
@@ -178,9 +179,17 @@ class ShellScanner {
         isDone = (ignoresTabs ? line.replace(/^\t+/, "") : line) === delimiter;
       }
       const text = this.text.slice(start, this.position);
-      const isSelected = variable !== undefined && this.filter(`${variable}=`) !== null;
-      this.edits.push([start, this.position, isSelected ? undefined : stripPlainText(text, this.filter)]);
+      const length = variable === undefined ? 0 : this.measureAssignedText(variable, text);
+      const rest = stripPlainText(text.slice(length), this.filter);
+      this.edits.push([start, this.position, keepLineBreaks(text.slice(0, length)) + rest]);
     }
+  }
+
+  /** Returns how much the filter selects of a here-document, which it gets like a string in an assignment. */
+  private measureAssignedText(variable: string, text: string): number {
+    const prefix = `${variable}=\n`;
+    const word = (prefix + text).split(OTHER_LINE_BREAK, 1)[0];
+    return Math.max(0, (this.filter(word)?.[1] ?? 0) - prefix.length);
   }
 
   /** A closing backtick also ends a comment or a here-document. */

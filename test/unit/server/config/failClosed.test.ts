@@ -102,6 +102,7 @@ describe("the security configuration", function () {
       "next to client options with assignments and pipelines": `CLIENT_JVMFLAGS="-Dp=$(env A=1 echo a |\n  tr a b) -Dn='CN=a, OU=b' ${password}"\n${assignment}`,
       "next to client options from several commands": `CLIENT_JVMFLAGS="-XX:JVMCIThreads=2 $(\n  echo -Da=1\n  echo ${password}\n)"\n${assignment}`,
       "next to client options from read": `read -r -d '' CLIENT_JVMFLAGS <<E || true\n${password}\nE\n${assignment}`,
+      "next to a copy of the client options for another client": `CLIENT_JVMFLAGS=${password}\nZK_CLI_JVMFLAGS=$CLIENT_JVMFLAGS\n${assignment}`,
       "through the client options": `CLIENT_JVMFLAGS=${option}\nSERVER_JVMFLAGS="$CLIENT_JVMFLAGS"`,
       "next to a comment in a string": `A="\n-Xmx1g # ${password}\n"\n${assignment}`,
       "next to an alias for a client": `alias cli='CLIENT_JVMFLAGS="${password}" zkCli.sh'\n${assignment}`,
@@ -148,6 +149,8 @@ describe("the security configuration", function () {
       "a variable with a command for a client": `A="$(CLIENT_JVMFLAGS=-Xmx1g echo) ${option}"`,
       "a missing line break after client options": `CLIENT_JVMFLAGS="-Xmx1g"SERVER_JVMFLAGS="${option}"`,
       "an overwritten copy of the client options": `CLIENT_JVMFLAGS=${option}\nJVMFLAGS="-Da=1 $CLIENT_JVMFLAGS"\nJVMFLAGS=-Xmx1g`,
+      "a misspelled copy of the client options": `CLIENT_JVMFLAGS=${option}\nJVMFLAGS=$CLIENT_JVMFLAG`,
+      "a copy of the client options to an unused variable": `CLIENT_JVMFLAGS=${option}\nSERVER_FLAGS=$CLIENT_JVMFLAGS`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',

@@ -20,7 +20,7 @@ describe("the shell scanner", () => {
     "a=$((1 << (2 + 16#f)))\n((b <<= 1)) «# c»",
     "a <<E\n'b #c' «# d»\n«X=e \\\nf»\n  -g\n«X='h\n-i'»\n«X='j»\n-k\nE",
     "a <<E\n«X=it's»\n-b\n-c=it's\nE",
-    "read -r X <<E\n«a\nE»\nb",
+    "read -r X <<E\n«-a\n  -b»\nE \nc\n-d\nE\ne",
     '«X="-a\n\n  $b -c=\\\nd $(e\nf)»\n[ g ] && h\n-i"',
     "«X='-a»\nb\n-c' d",
     "a <<<b\n«X=1»",
