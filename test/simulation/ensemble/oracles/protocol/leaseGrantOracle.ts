@@ -12,7 +12,7 @@ interface LeaseRequest {
 
 /**
  * Checks one leader's responses to LEASE requests, which `LeaseOracle` trusts on the learner. See
- * docs/design/ensemble.md#lease-renewal.
+ * src/core/requests/clients/README.md.
  */
 export class LeaseGrantOracle {
   readonly #member: Member;
