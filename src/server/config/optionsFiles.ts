@@ -313,9 +313,10 @@ function findLostOption(runs: readonly DirectoryRun[], settings: Settings): Zabr
         return new ZabraError(
           `${path} line ${code.slice(0, index).split("\n").length}: the server would start without ${option}, ` +
             "because this option does not reach SERVER_JVMFLAGS",
-          "to use the option, append it to that variable or set it in zoo.cfg; otherwise remove it, comment " +
-            "it out, or assign it in a file that is sourced only if it exists. An option for clients belongs in " +
-            "CLIENT_JVMFLAGS, whose lines must start with options, and which no other variable may copy",
+          "to use the option, append it to that variable or set it in zoo.cfg, and check the quotes and " +
+            "here-documents before this line; otherwise remove it, comment it out, or assign it in a file that " +
+            "is sourced only if it exists. An option for clients belongs in CLIENT_JVMFLAGS, whose lines must " +
+            "start with options, and which may be copied only to variables with CLIENT in their name",
         );
   return null;
 }

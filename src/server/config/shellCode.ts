@@ -25,9 +25,9 @@ const CLIENT_ASSIGNMENT = new RegExp(String.raw`(?<![\w.-])${CLIENT_NAME}["']?[+
 const OTHER_OPTIONS = new RegExp(
   String.raw`(?<![\w.:-])(?!${CLIENT_NAME})(?:\w*JVMFLAGS[+:]?=|\w+\+?=["'(]?(?:-|\$\{?\w*(?:FLAG|OPT)))`,
 );
-/** Matches a copy of the options for clients to a variable that may be for the server. */
-const COPY_TO_SERVER =
-  /(?<![\w.-])(?!\w*CLI)\w+\+?=(?:(?!\s\w+\+?=)[^\n;]|\n(?=[ \t]*[-$]))*?\$\{?CLIENT_JVM/i;
+/** Matches an assignment to a variable that may be for the server. */
+const SERVER_ASSIGNMENT = /^\s*(?:export )?["']?(?:\$\{)?(?=\w*SERVER|(?!\w*CLI))\w+[+:]?=/i;
+const CLIENT_EXPANSION = /\$\{?CLIENT_JVM_?FLAGS?\b/;
 
 interface InputFile {
   readonly path: string;
@@ -48,7 +48,21 @@ export function collectCode(
   files: readonly ShellFile[],
   commands: readonly ShellCommand[],
   values: Environment,
-  filter: WordFilter = findClientAssignment,
+): Map<string, string> {
+  const copies: string[] = [];
+  const codeByPath = readCode(files, commands, values, (word, previousWord) => {
+    if (previousWord !== "alias" && SERVER_ASSIGNMENT.test(word) && CLIENT_EXPANSION.test(word))
+      copies.push(word);
+    return findClientAssignment(word, previousWord);
+  });
+  return copies.length === 0 ? codeByPath : readCode(files, commands, values, () => null);
+}
+
+function readCode(
+  files: readonly ShellFile[],
+  commands: readonly ShellCommand[],
+  values: Environment,
+  filter: WordFilter,
 ): Map<string, string> {
   const codeByPath = new Map<string, string>();
   const inputs = [
@@ -62,8 +76,6 @@ export function collectCode(
     const text = files.find((file) => file.path === path)?.convertedText ?? readScript(path);
     const code = (scriptPaths.has(path) ? stripShellCode : stripPlainText)(text, filter);
     if (code === "") continue;
-    if (filter === findClientAssignment && COPY_TO_SERVER.test(code))
-      return collectCode(files, commands, values, () => null);
     codeByPath.set(path, code);
     for (const [, reader = "", args] of code.matchAll(READ_COMMAND))
       for (const arg of splitShellArgs(args)) {

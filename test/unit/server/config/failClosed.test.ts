@@ -103,6 +103,7 @@ describe("the security configuration", function () {
       "next to client options from several commands": `CLIENT_JVMFLAGS="-XX:JVMCIThreads=2 $(\n  echo -Da=1\n  echo ${password}\n)"\n${assignment}`,
       "next to client options from read": `read -r -d '' CLIENT_JVMFLAGS <<E || true\n${password}\nE\n${assignment}`,
       "next to a copy of the client options for another client": `CLIENT_JVMFLAGS=${password}\nZK_CLI_JVMFLAGS=$CLIENT_JVMFLAGS\n${assignment}`,
+      "next to other uses of the client options": `CLIENT_JVMFLAGS=${password}\necho "client flags=$CLIENT_JVMFLAGS"\nalias zk="java $CLIENT_JVMFLAGS"\nA=$CLIENT_JVMFLAGS_EXTRA\n${assignment}`,
       "through the client options": `CLIENT_JVMFLAGS=${option}\nSERVER_JVMFLAGS="$CLIENT_JVMFLAGS"`,
       "next to a comment in a string": `A="\n-Xmx1g # ${password}\n"\n${assignment}`,
       "next to an alias for a client": `alias cli='CLIENT_JVMFLAGS="${password}" zkCli.sh'\n${assignment}`,
@@ -151,6 +152,7 @@ describe("the security configuration", function () {
       "an overwritten copy of the client options": `CLIENT_JVMFLAGS=${option}\nJVMFLAGS="-Da=1 $CLIENT_JVMFLAGS"\nJVMFLAGS=-Xmx1g`,
       "a misspelled copy of the client options": `CLIENT_JVMFLAGS=${option}\nJVMFLAGS=$CLIENT_JVMFLAG`,
       "a copy of the client options to an unused variable": `CLIENT_JVMFLAGS=${option}\nSERVER_FLAGS=$CLIENT_JVMFLAGS`,
+      "a copy of the client options in a here-document": `CLIENT_JVMFLAGS=${option}\nread -r -d '' A <<E || true\n-Xmx1g\n$CLIENT_JVMFLAGS\nE`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
