@@ -194,12 +194,12 @@ function runDirectory(
   const userName =
     user === undefined ? "the server's user" : `the owner (uid ${user.uid}), as whom the file runs,`;
   const values = { ...shellEnv, ...Object.fromEntries(results.flatMap(({ variables }) => [...variables])) };
-  const codeByPath = collectCode(
+  const code = collectCode(
     files,
     results.flatMap(({ commands }) => commands),
     values,
   );
-  return { results, codeByPath, values, optionVariables, userName, isApplied };
+  return { results, ...code, values, optionVariables, userName, isApplied };
 }
 
 /**
@@ -307,16 +307,20 @@ function findOptionOrigin(results: readonly ShellResult[], arg: string): string 
 
 /** Returns the error for a security option that appears in the files but not in the settings, or null. */
 function findLostOption(runs: readonly DirectoryRun[], settings: Settings): ZabraError | null {
+  const copyTarget = runs.map((run) => run.copyTarget).find((name) => name !== undefined);
+  const clientAdvice =
+    copyTarget === undefined
+      ? "if the option is for clients, assign it in CLIENT_JVMFLAGS, and start each line there with an option"
+      : `if the option is for clients, do not copy CLIENT_JVMFLAGS to ${copyTarget} in these files`;
   for (const [path, code] of runs.flatMap(({ codeByPath }) => [...codeByPath]))
     for (const { 0: option, index } of code.matchAll(/-D[\w.-]+(?![\w.$-])/g))
       if (isMissingSecurityOption(option, settings) && !WEAKENING_OPTION.test(option))
         return new ZabraError(
           `${path} line ${code.slice(0, index).split("\n").length}: the server would start without ${option}, ` +
             "because this option does not reach SERVER_JVMFLAGS",
-          "to use the option, append it to that variable or set it in zoo.cfg, and check the quotes and " +
-            "here-documents before this line; otherwise remove it, comment it out, or assign it in a file that " +
-            "is sourced only if it exists. An option for clients belongs in CLIENT_JVMFLAGS, whose lines must " +
-            "start with options, and which may be copied only to variables with CLIENT in their name",
+          `${clientAdvice}. If it is for the server, append it to SERVER_JVMFLAGS or set it in zoo.cfg, and ` +
+            "check the quotes and here-documents before this line. Otherwise remove it, comment it out, or " +
+            "assign it in a file that is sourced only if it exists",
         );
   return null;
 }

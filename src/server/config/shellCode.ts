@@ -25,9 +25,16 @@ const CLIENT_ASSIGNMENT = new RegExp(String.raw`(?<![\w.-])${CLIENT_NAME}["']?[+
 const OTHER_OPTIONS = new RegExp(
   String.raw`(?<![\w.:-])(?!${CLIENT_NAME})(?:\w*JVMFLAGS[+:]?=|\w+\+?=["'(]?(?:-|\$\{?\w*(?:FLAG|OPT)))`,
 );
-/** Matches an assignment to a variable that may be for the server. */
-const SERVER_ASSIGNMENT = /^\s*(?:export )?["']?(?:\$\{)?(?=\w*SERVER|(?!\w*CLI))\w+[+:]?=/i;
-const CLIENT_EXPANSION = /\$\{?CLIENT_JVM_?FLAGS?\b/;
+/** Captures the name of the variable that a word assigns. */
+const ASSIGNMENT = /^\s*(?:export )?["']?(?:\$\{)?(\w+)[+:]?=/;
+const CLIENT_LIKE_NAME = /^(?!.*(?<!OB)SERVER).*CLI/i;
+
+export interface ShellCode {
+  /** The code of the files, and of the files that they read. */
+  readonly codeByPath: ReadonlyMap<string, string>;
+  /** A variable that receives the options for clients, and may be for the server. */
+  readonly copyTarget: string | undefined;
+}
 
 interface InputFile {
   readonly path: string;
@@ -48,14 +55,22 @@ export function collectCode(
   files: readonly ShellFile[],
   commands: readonly ShellCommand[],
   values: Environment,
-): Map<string, string> {
-  const copies: string[] = [];
+): ShellCode {
+  const receivers = new Set([CLIENT_NAME]);
+  const isCopy = (word: string): boolean =>
+    [...word.matchAll(/\$\{?(\w+)/g)].some(
+      ([, name]) => receivers.has(name) || /^CLIENT_JVM_?FLAGS?$/.test(name),
+    );
   const codeByPath = readCode(files, commands, values, (word, previousWord) => {
-    if (previousWord !== "alias" && SERVER_ASSIGNMENT.test(word) && CLIENT_EXPANSION.test(word))
-      copies.push(word);
+    const name = ASSIGNMENT.exec(word)?.[1];
+    if (name !== undefined && previousWord !== "alias" && isCopy(word)) receivers.add(name);
     return findClientAssignment(word, previousWord);
   });
-  return copies.length === 0 ? codeByPath : readCode(files, commands, values, () => null);
+  const copyTarget = [...receivers].find((name) => !CLIENT_LIKE_NAME.test(name));
+  return {
+    codeByPath: copyTarget === undefined ? codeByPath : readCode(files, commands, values, () => null),
+    copyTarget,
+  };
 }
 
 function readCode(

@@ -5,7 +5,7 @@ import { dirname, sep } from "node:path";
 import { splitShellArgs } from "../../node/shellQuote.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigNotices, Environment } from "./settingsStore.ts";
-import { isClientVariable, SUBSTITUTING_ASSIGNMENT } from "./shellCode.ts";
+import { isClientVariable, SUBSTITUTING_ASSIGNMENT, type ShellCode } from "./shellCode.ts";
 import type { ShellCommand, ShellResult } from "./shellEvaluation.ts";
 
 /** Matches the error messages that can be displayed. The rest of the output may contain a password. */
@@ -22,10 +22,8 @@ const READ_ERROR =
   /(?:^(?:\S*\/)?cat|: line \d+): (?!\w+: \S+:)(.+): (?:No such file or directory|Permission denied|Is a directory)$/gm;
 
 /** One run of the options files of a directory. */
-export interface ShellRun {
+export interface ShellRun extends ShellCode {
   readonly results: readonly ShellResult[];
-  /** The code of the files, and of the files that they read. */
-  readonly codeByPath: ReadonlyMap<string, string>;
   /** The variables at the end of the run. */
   readonly values: Environment;
   /** The variables whose options the server applies. */

@@ -153,6 +153,7 @@ describe("the security configuration", function () {
       "a misspelled copy of the client options": `CLIENT_JVMFLAGS=${option}\nJVMFLAGS=$CLIENT_JVMFLAG`,
       "a copy of the client options to an unused variable": `CLIENT_JVMFLAGS=${option}\nSERVER_FLAGS=$CLIENT_JVMFLAGS`,
       "a copy of the client options in a here-document": `CLIENT_JVMFLAGS=${option}\nread -r -d '' A <<E || true\n-Xmx1g\n$CLIENT_JVMFLAGS\nE`,
+      "an indirect copy of the client options": `CLIENT_JVMFLAGS=${option}\nCLIENT_AUTH=$CLIENT_JVMFLAGS\nJVMFLAG=$CLIENT_AUTH`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
@@ -228,6 +229,14 @@ describe("the security configuration", function () {
         const path = write("java.env", text);
         expect(getError()).to.include(`${path} line 2: the server would start without`);
       });
+
+    it("names the variable that ends the exemption of the client options", () => {
+      write(
+        "java.env",
+        `CLIENT_JVMFLAGS=${password}\nOBSERVER_CLIENT=$CLIENT_JVMFLAGS\nKAFKA_OPTS=$CLIENT_JVMFLAGS`,
+      );
+      expect(getError()).to.include("do not copy CLIENT_JVMFLAGS to KAFKA_OPTS");
+    });
 
     it("does not apply the shell's syntax to a file that is only read", () => {
       write("java.env", 'A=$(cat "$ZOOCFGDIR/data")');
