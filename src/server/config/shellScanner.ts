@@ -4,10 +4,10 @@ import { stripLineComments } from "../../node/textFile.ts";
 
 /**
  * Returns the part of a word to remove, given the previous word of the command. Words include their quotes. A
- * missing quote turns commands into a string, so the filter gets a string only as far as its lines start like
- * a list of options. A command substitution can have any lines.
+ * missing quote turns commands into a string, so `word` has a string only as far as its lines start like a
+ * list of options, and `wholeWord` has all of it. A command substitution can have any lines.
  */
-export type WordFilter = (word: string, previousWord?: string) => Range | null;
+export type WordFilter = (word: string, previousWord?: string, wholeWord?: string) => Range | null;
 
 type Range = readonly [start: number, end: number];
 
@@ -161,7 +161,7 @@ class ShellScanner {
   private endWord(scope: Scope, end: number): void {
     if (scope.wordStart === null) return;
     const word = this.text.slice(scope.wordStart, scope.wordLimit ?? end);
-    const range = this.filter(word, scope.words.at(-1));
+    const range = this.filter(word, scope.words.at(-1), this.text.slice(scope.wordStart, end));
     if (range !== null) this.edits.push([scope.wordStart + range[0], scope.wordStart + range[1]]);
     if (word === "in" && scope.words.at(-2) === "case") scope.caseDepth++;
     else if (word === "esac" && scope.caseDepth > 0) scope.caseDepth--;
@@ -189,7 +189,7 @@ class ShellScanner {
   private measureAssignedText(variable: string, text: string): number {
     const prefix = `${variable}=\n`;
     const word = (prefix + text).split(OTHER_LINE_BREAK, 1)[0];
-    return Math.max(0, (this.filter(word)?.[1] ?? 0) - prefix.length);
+    return Math.max(0, (this.filter(word, undefined, prefix + text)?.[1] ?? 0) - prefix.length);
   }
 
   /** A closing backtick also ends a comment or a here-document. */

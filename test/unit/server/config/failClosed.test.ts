@@ -154,6 +154,8 @@ describe("the security configuration", function () {
       "a copy of the client options to an unused variable": `CLIENT_JVMFLAGS=${option}\nSERVER_FLAGS=$CLIENT_JVMFLAGS`,
       "a copy of the client options in a here-document": `CLIENT_JVMFLAGS=${option}\nread -r -d '' A <<E || true\n-Xmx1g\n$CLIENT_JVMFLAGS\nE`,
       "an indirect copy of the client options": `CLIENT_JVMFLAGS=${option}\nCLIENT_AUTH=$CLIENT_JVMFLAGS\nJVMFLAG=$CLIENT_AUTH`,
+      "a misspelled indirect copy of the client options": `CLIENT_JVMFLAGS=${option}\nCLIENT_TLS=$CLIENT_JVMFLAGS\nJVMFLAGS=$CLIENT_TSL`,
+      "a copy of the client options on a later line": `CLIENT_JVMFLAGS=${option}\nJVMFLAG="-cp\n  a $CLIENT_JVMFLAGS"`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
