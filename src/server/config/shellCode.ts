@@ -1,7 +1,6 @@
 // Collects the text of options files such as java.env, and of the files that they source or read.
 import { statSync } from "node:fs";
 import { basename, dirname, isAbsolute, resolve } from "node:path";
-import { distance } from "fastest-levenshtein";
 import { splitShellArgs } from "../../node/shellQuote.ts";
 import { readTextFile } from "../../node/textFile.ts";
 import { bytesPerMebibyte } from "../../util/byteSizes.ts";
@@ -29,8 +28,6 @@ const OTHER_OPTIONS = new RegExp(
 /** Captures the name of the variable that a word assigns. */
 const ASSIGNMENT = /^\s*(?:export )?["']?(?:\$\{)?(\w+)[+:]?=/;
 const CLIENT_LIKE_NAME = /^(?!.*(?<!OB)SERVER).*CLI/i;
-/** An unset variable whose name is this close to another one counts as a misspelling of it. */
-const maxTypoDistance = 2;
 
 export interface ShellCode {
   /** The code of the files, and of the files that they read. */
@@ -60,9 +57,7 @@ export function collectCode(
   values: Environment,
 ): ShellCode {
   const receivers = new Set([CLIENT_NAME]);
-  const isReceiver = (name: string): boolean =>
-    receivers.has(name) ||
-    (values[name] === undefined && [...receivers].some((other) => distance(name, other) <= maxTypoDistance));
+  const isReceiver = (name: string): boolean => receivers.has(name) || /^CLIENT_JVM_?FLAGS?$/.test(name);
   const isCopy = (word: string): boolean =>
     [...word.matchAll(/\$\{?(\w+)/g)].some(([, name]) => isReceiver(name));
   const codeByPath = readCode(files, commands, values, (word, previousWord, wholeWord = word) => {

@@ -104,6 +104,7 @@ describe("the security configuration", function () {
       "next to client options from read": `read -r -d '' CLIENT_JVMFLAGS <<E || true\n${password}\nE\n${assignment}`,
       "next to a copy of the client options for another client": `CLIENT_JVMFLAGS=${password}\nZK_CLI_JVMFLAGS=$CLIENT_JVMFLAGS\n${assignment}`,
       "next to other uses of the client options": `CLIENT_JVMFLAGS=${password}\necho "client flags=$CLIENT_JVMFLAGS"\nalias zk="java $CLIENT_JVMFLAGS"\nA=$CLIENT_JVMFLAGS_EXTRA\n${assignment}`,
+      "next to an unset variable with a name like the client's": `CLIENT_JVMFLAGS=${password}\nJVMFLAGS=$CLIENT_JMXFLAGS\n${assignment}`,
       "through the client options": `CLIENT_JVMFLAGS=${option}\nSERVER_JVMFLAGS="$CLIENT_JVMFLAGS"`,
       "next to a comment in a string": `A="\n-Xmx1g # ${password}\n"\n${assignment}`,
       "next to an alias for a client": `alias cli='CLIENT_JVMFLAGS="${password}" zkCli.sh'\n${assignment}`,
@@ -154,7 +155,6 @@ describe("the security configuration", function () {
       "a copy of the client options to an unused variable": `CLIENT_JVMFLAGS=${option}\nSERVER_FLAGS=$CLIENT_JVMFLAGS`,
       "a copy of the client options in a here-document": `CLIENT_JVMFLAGS=${option}\nread -r -d '' A <<E || true\n-Xmx1g\n$CLIENT_JVMFLAGS\nE`,
       "an indirect copy of the client options": `CLIENT_JVMFLAGS=${option}\nCLIENT_AUTH=$CLIENT_JVMFLAGS\nJVMFLAG=$CLIENT_AUTH`,
-      "a misspelled indirect copy of the client options": `CLIENT_JVMFLAGS=${option}\nCLIENT_TLS=$CLIENT_JVMFLAGS\nJVMFLAGS=$CLIENT_TSL`,
       "a copy of the client options on a later line": `CLIENT_JVMFLAGS=${option}\nJVMFLAG="-cp\n  a $CLIENT_JVMFLAGS"`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
