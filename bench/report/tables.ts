@@ -68,8 +68,12 @@ function countSlowerCases(measurements: readonly Measurement[]): string {
 export function renderWorstCases(measurements: readonly Measurement[]): string {
   const cases = listSlowerCases(measurements).filter(isClear);
   const worstCases = cases.filter((entry) => entry === cases.find(({ metric }) => metric === entry.metric));
-  const introduction = "The table has each metric's worst case among those where the ranges do not overlap.";
-  const summary = countSlowerCases(measurements);
+  const threadCount = listSlowerCases(measurements).filter(
+    ({ metric }) => metric === "busiestThreadUs",
+  ).length;
+  const summary = `${countSlowerCases(measurements)} Of those, ${threadCount} concern the busiest thread.`;
+  const introduction =
+    "The table has each metric's worst case among those where Zabra is behind in every round.";
   return cases.length === 0 ? summary : `${summary}\n${introduction}\n\n${renderList(worstCases)}`;
 }
 

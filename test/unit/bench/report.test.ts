@@ -55,10 +55,10 @@ describe("the benchmark report", () => {
         createMeasurement("slow", "throughput", [8], [10]),
         createMeasurement("slowest", "throughput", [5], [10]),
         createMeasurement("noisy", "throughput", [1, 2, 11], [10, 10, 10]),
-        createMeasurement("late", "maxMs", [11], [10]),
+        createMeasurement("late", "busiestThreadUs", [11], [10]),
         createMeasurement("small", "memoryMb", [1], [10]),
       ]);
-      expect(page).to.include("in 4 of the run's 5 measurements");
+      expect(page).to.include("in 4 of the run's 5 measurements. Of those, 1 concern");
       expect(page.match(/(?<=^\| )[a-z]+/gm)).to.deep.equal(["slowest", "late"]);
     });
 
