@@ -307,11 +307,11 @@ function findOptionOrigin(results: readonly ShellResult[], arg: string): string 
 
 /** Returns the error for a security option that appears in the files but not in the settings, or null. */
 function findLostOption(runs: readonly DirectoryRun[], settings: Settings): ZabraError | null {
-  const copyTarget = runs.map((run) => run.copyTarget).find((name) => name !== undefined);
+  const copy = runs.map((run) => run.clientCopy).find((candidate) => candidate !== undefined);
   const clientAdvice =
-    copyTarget === undefined
+    copy === undefined
       ? "if the option is for clients, assign it in CLIENT_JVMFLAGS, and start each line there with an option"
-      : `if the option is for clients, do not copy CLIENT_JVMFLAGS to ${copyTarget} in these files`;
+      : `if the option is for clients, do not pass ${copy.source} to ${copy.target} in these files`;
   for (const [path, code] of runs.flatMap(({ codeByPath }) => [...codeByPath]))
     for (const { 0: option, index } of code.matchAll(/-D[\w.-]+(?![\w.$-])/g))
       if (isMissingSecurityOption(option, settings) && !WEAKENING_OPTION.test(option))

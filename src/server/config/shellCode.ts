@@ -4,6 +4,7 @@ import { basename, dirname, isAbsolute, resolve } from "node:path";
 import { splitShellArgs } from "../../node/shellQuote.ts";
 import { readTextFile } from "../../node/textFile.ts";
 import { bytesPerMebibyte } from "../../util/byteSizes.ts";
+import { CLIENT_NAME, ClientOptionCopies, type OptionCopy } from "./clientOptionCopies.ts";
 import type { Environment } from "./settingsStore.ts";
 import type { ShellCommand, ShellFile } from "./shellEvaluation.ts";
 import { stripPlainText, stripShellCode, type WordFilter } from "./shellScanner.ts";
@@ -16,8 +17,6 @@ const READERS = `${SCRIPT_READERS}|cat|grep|sed|awk|head`;
 const READER_NAME = new RegExp(`^(?:${READERS})$`);
 /** Matches a command or a redirection that reads files, and captures its name and arguments. */
 const READ_COMMAND = new RegExp(String.raw`(?:(?<![^\s;&|(\x60])(${READERS})[ \t]|<)([^;&|<>\n]+)`, "g");
-/** The only variable that ZooKeeper's scripts pass to clients. CLIENT_AUTH, say, can be the server's. */
-const CLIENT_NAME = "CLIENT_JVMFLAGS";
 const CLIENT_VARIABLE = new RegExp(String.raw`^(?:export )?${CLIENT_NAME}(?:\+?=|$)`);
 /** Also matches the forms in `export "NAME"=…` and `: "${NAME:=…}"`. */
 const CLIENT_ASSIGNMENT = new RegExp(String.raw`(?<![\w.-])${CLIENT_NAME}["']?[+:]?=`);
@@ -25,15 +24,12 @@ const CLIENT_ASSIGNMENT = new RegExp(String.raw`(?<![\w.-])${CLIENT_NAME}["']?[+
 const OTHER_OPTIONS = new RegExp(
   String.raw`(?<![\w.:-])(?!${CLIENT_NAME})(?:\w*JVMFLAGS[+:]?=|\w+\+?=["'(]?(?:-|\$\{?\w*(?:FLAG|OPT)))`,
 );
-/** Captures the name of the variable that a word assigns. */
-const ASSIGNMENT = /^\s*(?:export )?["']?(?:\$\{)?(\w+)[+:]?=/;
-const CLIENT_LIKE_NAME = /^(?!.*(?<!OB)SERVER).*CLI/i;
 
 export interface ShellCode {
   /** The code of the files, and of the files that they read. */
   readonly codeByPath: ReadonlyMap<string, string>;
-  /** A variable that receives the options for clients, and may be for the server. */
-  readonly copyTarget: string | undefined;
+  /** A copy of the options for clients that may be meant for the server. */
+  readonly clientCopy: OptionCopy | undefined;
 }
 
 interface InputFile {
@@ -56,19 +52,15 @@ export function collectCode(
   commands: readonly ShellCommand[],
   values: Environment,
 ): ShellCode {
-  const receivers = new Set([CLIENT_NAME]);
-  const isReceiver = (name: string): boolean => receivers.has(name) || /^CLIENT_JVM_?FLAGS?$/.test(name);
-  const isCopy = (word: string): boolean =>
-    [...word.matchAll(/\$\{?(\w+)/g)].some(([, name]) => isReceiver(name));
-  const codeByPath = readCode(files, commands, values, (word, previousWord, wholeWord = word) => {
-    const name = ASSIGNMENT.exec(word)?.[1];
-    if (name !== undefined && previousWord !== "alias" && isCopy(wholeWord)) receivers.add(name);
-    return findClientAssignment(word, previousWord);
+  const copies = new ClientOptionCopies(values);
+  const codeByPath = readCode(files, commands, values, (word, earlierWords = [], wholeWord = word) => {
+    copies.addWord(wholeWord, earlierWords);
+    return findClientAssignment(word, earlierWords.at(-1));
   });
-  const copyTarget = [...receivers].find((name) => !CLIENT_LIKE_NAME.test(name));
+  const clientCopy = copies.findServerCopy([...codeByPath.values()].join("\n"));
   return {
-    codeByPath: copyTarget === undefined ? codeByPath : readCode(files, commands, values, () => null),
-    copyTarget,
+    codeByPath: clientCopy === undefined ? codeByPath : readCode(files, commands, values, () => null),
+    clientCopy,
   };
 }
 

@@ -3,11 +3,11 @@
 import { stripLineComments } from "../../node/textFile.ts";
 
 /**
- * Returns the part of a word to remove, given the previous word of the command. Words include their quotes. A
+ * Returns the part of a word to remove, given the earlier words of the command. Words include their quotes. A
  * missing quote turns commands into a string, so `word` has a string only as far as its lines start like a
  * list of options, and `wholeWord` has all of it. A command substitution can have any lines.
  */
-export type WordFilter = (word: string, previousWord?: string, wholeWord?: string) => Range | null;
+export type WordFilter = (word: string, earlierWords?: readonly string[], wholeWord?: string) => Range | null;
 
 type Range = readonly [start: number, end: number];
 
@@ -56,9 +56,9 @@ const COMMAND_SEPARATOR = /^[\n;&|()]/;
 /** Removes the comments, and what the filter selects. The line numbers are unchanged. */
 export function stripShellCode(text: string, filter: WordFilter = () => null): string {
   const code = new ShellScanner(`${text}\n`, filter).scan().slice(0, -1);
-  // What looks like a comment on a later line of a string is usually removed by another command. A
-  // quote could end the string, unless it is an apostrophe inside a word.
-  return code.replace(/^([^"'#\n]*)(?<!\S)#(?:[^"'\n]|\b'\b)*$/gm, "$1");
+  // A line of a string that starts with a number sign is meant as a comment, which another command removes.
+  // A quote could end the string, unless it is an apostrophe inside a word.
+  return code.replace(/^([ \t]*)#(?:[^"'\n]|\b'\b)*$/gm, "$1");
 }
 
 /**
@@ -161,7 +161,7 @@ class ShellScanner {
   private endWord(scope: Scope, end: number): void {
     if (scope.wordStart === null) return;
     const word = this.text.slice(scope.wordStart, scope.wordLimit ?? end);
-    const range = this.filter(word, scope.words.at(-1), this.text.slice(scope.wordStart, end));
+    const range = this.filter(word, scope.words, this.text.slice(scope.wordStart, end));
     if (range !== null) this.edits.push([scope.wordStart + range[0], scope.wordStart + range[1]]);
     if (word === "in" && scope.words.at(-2) === "case") scope.caseDepth++;
     else if (word === "esac" && scope.caseDepth > 0) scope.caseDepth--;
@@ -189,7 +189,7 @@ class ShellScanner {
   private measureAssignedText(variable: string, text: string): number {
     const prefix = `${variable}=\n`;
     const word = (prefix + text).split(OTHER_LINE_BREAK, 1)[0];
-    return Math.max(0, (this.filter(word, undefined, prefix + text)?.[1] ?? 0) - prefix.length);
+    return Math.max(0, (this.filter(word, [], prefix + text)?.[1] ?? 0) - prefix.length);
   }
 
   /** A closing backtick also ends a comment or a here-document. */

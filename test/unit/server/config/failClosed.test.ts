@@ -103,10 +103,11 @@ describe("the security configuration", function () {
       "next to client options from several commands": `CLIENT_JVMFLAGS="-XX:JVMCIThreads=2 $(\n  echo -Da=1\n  echo ${password}\n)"\n${assignment}`,
       "next to client options from read": `read -r -d '' CLIENT_JVMFLAGS <<E || true\n${password}\nE\n${assignment}`,
       "next to a copy of the client options for another client": `CLIENT_JVMFLAGS=${password}\nZK_CLI_JVMFLAGS=$CLIENT_JVMFLAGS\n${assignment}`,
-      "next to other uses of the client options": `CLIENT_JVMFLAGS=${password}\necho "client flags=$CLIENT_JVMFLAGS"\nalias zk="java $CLIENT_JVMFLAGS"\nA=$CLIENT_JVMFLAGS_EXTRA\n${assignment}`,
-      "next to an unset variable with a name like the client's": `CLIENT_JVMFLAGS=${password}\nJVMFLAGS=$CLIENT_JMXFLAGS\n${assignment}`,
+      "next to other uses of the client options": `CLIENT_JVMFLAGS=${password}\necho "client flags=$CLIENT_JVMFLAGS"\nalias zk="java $CLIENT_JVMFLAGS"\nA=\${CLIENT_JVMFLAGS_EXTRA:-}\n${assignment}`,
+      "next to optional variables with a name like the client's": `CLIENT_JVMFLAGS=${password}\nif false; then CLIENT_DEBUG=-Da=1; fi\nJVMFLAGS="\${CLIENT_JMXFLAGS:-} $CLIENT_DEBUG -Db=$CLIENT_PORT"\n${assignment}`,
+      "next to a function for a client": `CLIENT_JVMFLAGS=${password}\nzk() { java $CLIENT_JVMFLAGS "$@"; }\nrun_cli() { :; }\nrun_cli $CLIENT_JVMFLAGS\nprintf %s "$CLIENT_JVMFLAGS"\n${assignment}`,
       "through the client options": `CLIENT_JVMFLAGS=${option}\nSERVER_JVMFLAGS="$CLIENT_JVMFLAGS"`,
-      "next to a comment in a string": `A="\n-Xmx1g # ${password}\n"\n${assignment}`,
+      "next to a comment in a string": `A="\n-Xmx1g\n  # ${password}\n"\n${assignment}`,
       "next to an alias for a client": `alias cli='CLIENT_JVMFLAGS="${password}" zkCli.sh'\n${assignment}`,
       "next to a Latin-1 comment after a semicolon": Buffer.from(`${assignment};# f\xfcr`, "latin1"),
       "from an array": `A=(-Xmx1g ${option})\nJVMFLAGS="\${A[*]}"`,
@@ -156,6 +157,14 @@ describe("the security configuration", function () {
       "a copy of the client options in a here-document": `CLIENT_JVMFLAGS=${option}\nread -r -d '' A <<E || true\n-Xmx1g\n$CLIENT_JVMFLAGS\nE`,
       "an indirect copy of the client options": `CLIENT_JVMFLAGS=${option}\nCLIENT_AUTH=$CLIENT_JVMFLAGS\nJVMFLAG=$CLIENT_AUTH`,
       "a copy of the client options on a later line": `CLIENT_JVMFLAGS=${option}\nJVMFLAG="-cp\n  a $CLIENT_JVMFLAGS"`,
+      "a copy of the client options in a loop": `CLIENT_JVMFLAGS=${option}\nif true; then for o in -Da=1 $CLIENT_JVMFLAGS; do JVMFLAG="$JVMFLAG $o"; done; fi`,
+      "a copy of the client options in a function": `CLIENT_JVMFLAGS=${option}\nadd() { JVMFLAG="$*"; }\nadd $CLIENT_JVMFLAGS`,
+      "a copy of the client options in the arguments": `CLIENT_JVMFLAGS=${option}\nset -- $CLIENT_JVMFLAGS\nJVMFLAG=$*`,
+      "a copy of the client options by read": `CLIENT_JVMFLAGS=${option}\nIFS= read -r JVMFLAG <<<"$CLIENT_JVMFLAGS"`,
+      "a copy of the client options by printf": `CLIENT_JVMFLAGS=${option}\nprintf -v JVMFLAG %s "$CLIENT_JVMFLAGS"`,
+      "a copy of the client options under another name": `CLIENT_JVMFLAGS=${option}\nJVMFLAGS="$JVMFLAGS $CLIENT_FLAGS"`,
+      "a copy of the client options in lower case": `CLIENT_JVMFLAGS=${option}\nJVMFLAGS=\${client_jvmflags}`,
+      "a misspelled indirect copy of the client options": `CLIENT_JVMFLAGS=${option}\nZK_CLIENT_TLS=$CLIENT_JVMFLAGS\nJVMFLAGS=$ZK_CLIENT_TSL`,
       "a colon before a password": `(JVMFLAGS=${password.replace("=", ":")})`,
       "a password from a missing command":
         'A=$(missing-command)\nJVMFLAGS="-Dzookeeper.ssl.keyStore.password=$A"',
@@ -237,7 +246,7 @@ describe("the security configuration", function () {
         "java.env",
         `CLIENT_JVMFLAGS=${password}\nOBSERVER_CLIENT=$CLIENT_JVMFLAGS\nKAFKA_OPTS=$CLIENT_JVMFLAGS`,
       );
-      expect(getError()).to.include("do not copy CLIENT_JVMFLAGS to KAFKA_OPTS");
+      expect(getError()).to.include("do not pass CLIENT_JVMFLAGS to KAFKA_OPTS");
     });
 
     it("does not apply the shell's syntax to a file that is only read", () => {
@@ -248,10 +257,11 @@ describe("the security configuration", function () {
       expect(getError()).to.include(`${path} line 1: the server would start without`);
     });
 
-    it("prevents startup for a lost option after a semicolon and a number sign in a string", () => {
-      write("java.env", `JVMFLAGS="-Xmx1g\n -Da=b;#c ${option}\n"\nJVMFLAGS=-Xmx2g`);
-      expect(getError()).to.include("the server would start without");
-    });
+    for (const text of ["-Da=b;#c", "-Da=b #c"])
+      it(`prevents startup for a lost option after ${text} in a string`, () => {
+        write("java.env", `JVMFLAGS="-Xmx1g\n ${text} ${option}\n"\nJVMFLAGS=-Xmx2g`);
+        expect(getError()).to.include("the server would start without");
+      });
 
     /** The failure is on line 2. */
     const warningCases: Record<string, string> = {

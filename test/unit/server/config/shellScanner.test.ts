@@ -8,7 +8,7 @@ describe("the shell scanner", () => {
     "a=1;«# b»",
     "a#b $# ${#a} ${a#b} ${a:- #b} \\# '#' \" #\" $'\\' #' «# c»",
     'a="$(sed "s/ #.*//" f) b" «# c»',
-    `a="b\nb «# c»\n «# it's»\n" «# "d"»`,
+    `a="b\nb # c\n «# it's»\n" «# "d"»`,
     'a="b `«# it\'s»` c" «# d»',
     'a="$(b «# )"»\n) #" «# c»',
     "a \\\n«# b»",
