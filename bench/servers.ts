@@ -9,6 +9,7 @@ import { getLauncher, repoRoot, tlsFixtureDir, zabraBin } from "../compat/harnes
 import {
   allocatePort,
   createStandalone,
+  isListening,
   type Server,
   type ServerOptions,
   type Settings,
@@ -212,7 +213,9 @@ export async function startBenchServer(
   });
   const client = await Promise.race([raceWithRetries([() => LoadClient.open(plainAddress)]), earlyExit]);
   child.once("exit", () => client.destroy());
-  return Object.assign(server, { client, address, launchMs: performance.now() - startMs });
+  const launchMs = performance.now() - startMs;
+  if (hasTls) await server.waitUntil(() => isListening(address.port));
+  return Object.assign(server, { client, address, launchMs });
 }
 
 /** Creates three servers with the settings of ZooKeeper's sample configuration, without launching them. */

@@ -1,5 +1,7 @@
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -65,6 +67,16 @@ export async function allocatePort(): Promise<number> {
 export async function allocatePorts(): Promise<Ports> {
   const [port, adminPort] = [await allocatePort(), await allocatePort()];
   return { port, adminPort, quorumPort: await allocatePort(), electionPort: await allocatePort() };
+}
+
+export function isListening(port: number, host = "127.0.0.1"): Promise<boolean> {
+  const socket = connect(port, host);
+  return once(socket, "connect")
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }
 
 /**
@@ -195,8 +207,13 @@ export class Server {
     return !["looking", "unreachable"].includes(await this.getMode());
   }
 
+  /** A standalone ZooKeeper server opens its secure port only after it has begun to serve on the other one. */
   waitUntilServing(): Promise<void> {
-    return this.waitUntil(() => this.isServing());
+    const { secureClientPort: port, secureClientPortAddress: host = "127.0.0.1" } = this.settings;
+    const opensLate = this.implementation === "apache" && port !== undefined;
+    return this.waitUntil(
+      async () => (await this.isServing()) && (!opensLate || (await isListening(Number(port), String(host)))),
+    );
   }
 
   waitForMode(...modes: readonly Mode[]): Promise<void> {

@@ -47,14 +47,14 @@ async function isClientAccepted(
 ): Promise<boolean> {
   const pem = await readFile(authority.getPath(`${name}.pem`));
   const ca = await readFile(authority.getPath("ca.pem"));
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const socket = connect({ host: "127.0.0.1", port, ca, cert: pem, key: pem });
     socket.on("secureConnect", () => socket.write(connectRequest));
     socket.on("data", () => {
       resolve(true);
       socket.destroy();
     });
-    socket.on("error", () => undefined);
+    socket.on("error", (error: NodeJS.ErrnoException) => error.syscall === "connect" && reject(error));
     socket.on("close", () => resolve(false));
   });
 }
