@@ -23,7 +23,7 @@ const judgedTimeoutSeconds = 30;
 const maxShortFaultMs = 5000;
 /** The stalls under which the disconnects of every session timeout are judged. */
 const stallPattern =
-  /^(bulkLoad|congestedLeader|slowFollowerLink|leaderPause[1-5]s|brieflyPausedLeader|stutteringLeader)$/;
+  /^(bulkLoad|congestedLeader|slowFollowerLink|leaderPause[1-5]s|brieflyPausedLeader|stutteringLeader|recurring\w*Pauses)$/;
 /** Zabra disconnects a client if it cannot prove that keeping it is safe. */
 const disconnectTolerance = 2;
 
