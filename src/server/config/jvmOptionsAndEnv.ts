@@ -74,12 +74,25 @@ export function collectOptionSources(
     { origin: definesOrigin, args: defines },
   ].map((source: JvmOptionSource) => expandSourceArgumentFiles(source, notices));
   warnAboutIgnoredVariables(env, [...SERVER_VARIABLES, ...imageVariables], sources, notices);
-  if (input.isReadOnly !== true) rejectMalformedOptions(sources);
+  if (input.isReadOnly !== true) {
+    rejectComments(sources);
+    rejectMalformedOptions(sources);
+  }
   const isRetained = (arg: string): boolean => !isNodeHeapSizeSet(env) || !isMemoryOption(arg);
   return {
     sources: sources.map((source) => ({ ...source, args: source.args.filter(isRetained) })),
     optionsFiles,
   };
+}
+
+/** Throws for a comment in a variable, because the options in it would apply. The JVM rejects it too. */
+function rejectComments(sources: readonly JvmOptionSource[]): void {
+  const source = sources.find(({ args }) => args.some((arg) => arg.startsWith("#")));
+  if (source !== undefined)
+    throw new ZabraError(
+      `${source.origin}: the options contain a word that starts with #, which does not start a comment there`,
+      "delete the comment, or write it outside the variable's value",
+    );
 }
 
 /** Throws if a security property is not at the start of its own `-D` option, so that it would be ignored. */

@@ -6,6 +6,7 @@ import { splitShellArgs } from "../../node/shellQuote.ts";
 import { assertDecodable, isPresent, readTextFile, readUserFile } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import type { OptionCopy } from "./clientOptionCopies.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
 import { isRequiredOption } from "./securityValues.ts";
 import { ConfigNotices, type Environment, type Settings } from "./settingsStore.ts";
@@ -308,21 +309,25 @@ function findOptionOrigin(results: readonly ShellResult[], arg: string): string 
 /** Returns the error for a security option that appears in the files but not in the settings, or null. */
 function findLostOption(runs: readonly DirectoryRun[], settings: Settings): ZabraError | null {
   const copy = runs.map((run) => run.clientCopy).find((candidate) => candidate !== undefined);
-  const clientAdvice =
-    copy === undefined
-      ? "if the option is for clients, assign it in CLIENT_JVMFLAGS, and start each line there with an option"
-      : `if the option is for clients, do not pass ${copy.source} to ${copy.target} in these files`;
   for (const [path, code] of runs.flatMap(({ codeByPath }) => [...codeByPath]))
     for (const { 0: option, index } of code.matchAll(/-D[\w.-]+(?![\w.$-])/g))
       if (isMissingSecurityOption(option, settings) && !WEAKENING_OPTION.test(option))
         return new ZabraError(
           `${path} line ${code.slice(0, index).split("\n").length}: the server would start without ${option}, ` +
             "because this option does not reach SERVER_JVMFLAGS",
-          `${clientAdvice}. If it is for the server, append it to SERVER_JVMFLAGS or set it in zoo.cfg, and ` +
+          `if the option is for clients, ${getClientAdvice(copy)}. If it is for the server, append it to SERVER_JVMFLAGS or set it in zoo.cfg, and ` +
             "check the quotes and here-documents before this line. Otherwise remove it, comment it out, or " +
             "assign it in a file that is sourced only if it exists",
         );
   return null;
+}
+
+function getClientAdvice(copy: OptionCopy | undefined): string {
+  if (copy === undefined) return "assign it in CLIENT_JVMFLAGS, and start each line there with an option";
+  const { source, target, isUnset } = copy;
+  return isUnset
+    ? `write \${${source}:-} where ${target} gets ${source}, which is not set and could be a misspelled CLIENT_JVMFLAGS`
+    : `do not pass ${source} to ${target} in these files`;
 }
 
 /** Returns the error for a security option in the environment of zkServer.sh that a file overwrote. */

@@ -57,7 +57,7 @@ export function collectCode(
     copies.addWord(wholeWord, earlierWords);
     return findClientAssignment(word, earlierWords.at(-1));
   });
-  const clientCopy = copies.findServerCopy([...codeByPath.values()].join("\n"));
+  const clientCopy = copies.findServerCopy();
   return {
     codeByPath: clientCopy === undefined ? codeByPath : readCode(files, commands, values, () => null),
     clientCopy,

@@ -105,6 +105,7 @@ describe("the security configuration", function () {
       "next to a copy of the client options for another client": `CLIENT_JVMFLAGS=${password}\nZK_CLI_JVMFLAGS=$CLIENT_JVMFLAGS\n${assignment}`,
       "next to other uses of the client options": `CLIENT_JVMFLAGS=${password}\necho "client flags=$CLIENT_JVMFLAGS"\nalias zk="java $CLIENT_JVMFLAGS"\nA=\${CLIENT_JVMFLAGS_EXTRA:-}\n${assignment}`,
       "next to optional variables with a name like the client's": `CLIENT_JVMFLAGS=${password}\nif false; then CLIENT_DEBUG=-Da=1; fi\nJVMFLAGS="\${CLIENT_JMXFLAGS:-} $CLIENT_DEBUG -Db=$CLIENT_PORT"\n${assignment}`,
+      "next to functions and loops that only use the client options": `CLIENT_JVMFLAGS=${password}\nlog() { local text="$*"; echo "$text" >&2; }\nfunction trim { echo $1; }\nlog "$CLIENT_JVMFLAGS"\nCLIENT_JVMFLAGS=$(trim "$CLIENT_JVMFLAGS")\nfor o in $CLIENT_JVMFLAGS $CLIENT_EXTRA; do CLIENT_JVMFLAGS="$CLIENT_JVMFLAGS $o"; done\nACTION=$1\n${assignment}`,
       "next to a function for a client": `CLIENT_JVMFLAGS=${password}\nzk() { java $CLIENT_JVMFLAGS "$@"; }\nrun_cli() { :; }\nrun_cli $CLIENT_JVMFLAGS\nprintf %s "$CLIENT_JVMFLAGS"\n${assignment}`,
       "through the client options": `CLIENT_JVMFLAGS=${option}\nSERVER_JVMFLAGS="$CLIENT_JVMFLAGS"`,
       "next to a comment in a string": `A="\n-Xmx1g\n  # ${password}\n"\n${assignment}`,
@@ -159,6 +160,10 @@ describe("the security configuration", function () {
       "a copy of the client options on a later line": `CLIENT_JVMFLAGS=${option}\nJVMFLAG="-cp\n  a $CLIENT_JVMFLAGS"`,
       "a copy of the client options in a loop": `CLIENT_JVMFLAGS=${option}\nif true; then for o in -Da=1 $CLIENT_JVMFLAGS; do JVMFLAG="$JVMFLAG $o"; done; fi`,
       "a copy of the client options in a function": `CLIENT_JVMFLAGS=${option}\nadd() { JVMFLAG="$*"; }\nadd $CLIENT_JVMFLAGS`,
+      "a copy of the client options in two functions": `CLIENT_JVMFLAGS=${option}\nfunction a { local o=$1; true && { export "JVMFLAG=$o"; }; }\nb() { a "$@"; }\nb "$CLIENT_JVMFLAGS"`,
+      "a copy of the client options to a computed name": `CLIENT_JVMFLAGS=${option}\nput() { export "$1=$2"; }\nput JVMFLAG "$CLIENT_JVMFLAGS"`,
+      "a copy of the client options to a local variable": `CLIENT_JVMFLAGS=${option}\nf() { local JVMFLAGS=$CLIENT_JVMFLAGS; }; f`,
+      "a copy of the client options in a loop without a list": `CLIENT_JVMFLAGS=${option}\nadd() { for o; do JVMFLAG="$JVMFLAG $o"; done; }\nadd $CLIENT_JVMFLAGS`,
       "a copy of the client options in the arguments": `CLIENT_JVMFLAGS=${option}\nset -- $CLIENT_JVMFLAGS\nJVMFLAG=$*`,
       "a copy of the client options by read": `CLIENT_JVMFLAGS=${option}\nIFS= read -r JVMFLAG <<<"$CLIENT_JVMFLAGS"`,
       "a copy of the client options by printf": `CLIENT_JVMFLAGS=${option}\nprintf -v JVMFLAG %s "$CLIENT_JVMFLAGS"`,
@@ -248,6 +253,17 @@ describe("the security configuration", function () {
       );
       expect(getError()).to.include("do not pass CLIENT_JVMFLAGS to KAFKA_OPTS");
     });
+
+    it("says how to keep an unset variable that is named for clients", () => {
+      write("java.env", `CLIENT_JVMFLAGS=${password}\nJVMFLAGS=$JMX_CLIENT_OPTS`);
+      expect(getError()).to.include("write ${JMX_CLIENT_OPTS:-} where JVMFLAGS gets JMX_CLIENT_OPTS");
+    });
+
+    for (const separator of ["\n  ", " \\\n", " "])
+      it(`prevents startup for an option in a comment after ${JSON.stringify(separator)} in a value`, () => {
+        const path = write("java.env", `JVMFLAGS="-Xmx1g${separator}# -Dzookeeper.skipACL=yes\n"`);
+        expect(getError()).to.include(path).and.include("does not start a comment there");
+      });
 
     it("does not apply the shell's syntax to a file that is only read", () => {
       write("java.env", 'A=$(cat "$ZOOCFGDIR/data")');
