@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { clearTimeout, delay, monotonicMs, setTimeout } from "../../node/realTime.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import type { Log } from "../log/logger.ts";
-import { ChangeDetector } from "./changeDetector.ts";
 import { watchMounts } from "./dataDirMountCheck.ts";
 import { nodeFileSystem } from "./nodeFileSystem.ts";
 
@@ -19,10 +18,8 @@ const maxFinalWaitMs = 2000;
 export class DeletedFileMonitor {
   readonly #replace: () => Promise<boolean>;
   readonly #dirs: readonly string[];
-  readonly #versionDirs: readonly string[];
   readonly #isStandalone: boolean;
   readonly #log: Log;
-  readonly #changeDetector: ChangeDetector;
   #findUnmountedVolume: (() => string | undefined) | null = null;
   #timer: NodeJS.Timeout | undefined;
   #pendingCheck: Promise<boolean> = Promise.resolve(true);
@@ -35,18 +32,9 @@ export class DeletedFileMonitor {
   /**
    * @param isStandalone If so, version-2 in `dirs` is created again if it is deleted. A member's directory
    *   also held its epochs, and the other members have its data.
-   * @param getZxid See {@link ChangeDetector}.
    */
-  constructor(
-    replace: () => Promise<boolean>,
-    getZxid: () => bigint | undefined,
-    dirs: readonly string[],
-    isStandalone: boolean,
-    log: Log,
-  ) {
+  constructor(replace: () => Promise<boolean>, dirs: readonly string[], isStandalone: boolean, log: Log) {
     this.#dirs = [...new Set(dirs)];
-    this.#versionDirs = this.#dirs.map((parent) => join(parent, "version-2"));
-    this.#changeDetector = new ChangeDetector(this.#versionDirs, getZxid);
     this.#isStandalone = isStandalone;
     this.#replace = replace;
     this.#log = log;
@@ -74,18 +62,11 @@ export class DeletedFileMonitor {
     return !this.#hasLoggedFailure;
   }
 
-  async #checkIfChanged(): Promise<boolean> {
-    if (!(await this.#changeDetector.needsCheck())) return true;
+  async #checkAndRestart(): Promise<void> {
     const startMs = monotonicMs();
-    const isDone = await this.#check();
-    if (!isDone || this.#hasLoggedFailure) this.#changeDetector.reset();
+    const isDone = await (this.#pendingCheck = this.#check());
     // A repair or a stall makes single checks slow, but only many files make all of them slow.
     this.#durationsMs = [...this.#durationsMs.slice(1), monotonicMs() - startMs];
-    return isDone;
-  }
-
-  async #checkAndRestart(): Promise<void> {
-    const isDone = await (this.#pendingCheck = this.#checkIfChanged());
     const intervalMs = Math.min(maxIntervalMs, Math.min(...this.#durationsMs) * intervalsPerListing);
     this.start(isDone ? Math.max(minIntervalMs, intervalMs) : retryDelayMs);
   }
@@ -109,7 +90,7 @@ export class DeletedFileMonitor {
 
   async findMissingDirs(): Promise<string[]> {
     const missingDirs: string[] = [];
-    for (const dir of this.#versionDirs)
+    for (const dir of this.#dirs.map((parent) => join(parent, "version-2")))
       await access(dir).catch((error: unknown) => {
         if (getErrorCode(error) === "ENOENT") missingDirs.push(dir);
       });

@@ -129,7 +129,6 @@ export class ServerDisk implements StorageListener {
           if (isDone && getState() !== null) await this.stateFiles?.replaceDeletedFiles(stateMachines.peer);
           return isDone;
         },
-        () => getState()?.lastProcessedZxid,
         [config.disk.dataDir, config.disk.dataLogDir],
         config.ensemble === null,
         log,

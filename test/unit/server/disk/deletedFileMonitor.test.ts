@@ -11,13 +11,7 @@ describe("DeletedFileMonitor", () => {
       const dir = mkdtempSync(join(tmpdir(), "zabra-monitor-"));
       let isReplaced = false;
       const log = createLog({ level: "silent", terminal: false });
-      const monitor = new DeletedFileMonitor(
-        () => Promise.resolve((isReplaced = true)),
-        () => 0n,
-        [dir],
-        true,
-        log,
-      );
+      const monitor = new DeletedFileMonitor(() => Promise.resolve((isReplaced = true)), [dir], true, log);
       monitor.start(60_000, () => (isMounted ? undefined : dir));
       monitor.stop();
       await monitor.checkAtShutdown();
