@@ -27,7 +27,7 @@ export class ClientOptionCopies {
   /** The variables and commands that get each variable's value. `name()` stands for a command's arguments. */
   readonly #targetsBySource = new Map<string, Set<string>>();
   readonly #assignedNames = new Set<string>();
-  /** Loop variables and local variables, which count only if their value is passed on. */
+  /** Loop variables and local variables, which count only by where their value goes. */
   readonly #temporaryNames = new Set<string>();
   readonly #listReferences = new Set<string>();
   /** The word before each open brace, which is the name if the brace starts a function. */
@@ -88,6 +88,8 @@ export class ClientOptionCopies {
 
   #mayBeForServer(target: string, isUnset: boolean): boolean {
     if (target.endsWith("()")) return !isUnset && ASSIGNING_COMMAND.test(target.slice(0, -2));
-    return !CLIENT_LIKE_NAME.test(target) && !this.#temporaryNames.has(target);
+    // A variable that nothing reads can be misspelled where it is used.
+    const isPassedOn = this.#temporaryNames.has(target) && this.#targetsBySource.has(target);
+    return !CLIENT_LIKE_NAME.test(target) && !isPassedOn;
   }
 }

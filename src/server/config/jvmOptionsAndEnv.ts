@@ -85,14 +85,15 @@ export function collectOptionSources(
   };
 }
 
-/** Throws for a comment in a variable, because the options in it would apply. The JVM rejects it too. */
+/** Throws for a comment in a variable, whose options would apply. The JVM rejects it too. */
 function rejectComments(sources: readonly JvmOptionSource[]): void {
   const source = sources.find(({ args }) => args.some((arg) => arg.startsWith("#")));
-  if (source !== undefined)
-    throw new ZabraError(
-      `${source.origin}: the options contain a word that starts with #, which does not start a comment there`,
-      "delete the comment, or write it outside the variable's value",
-    );
+  if (source === undefined) return;
+  const subject = / line \d+$/.test(source.origin) ? "the value that is assigned here" : "the value";
+  throw new ZabraError(
+    `${source.origin}: ${subject} has a word that starts with #, which does not comment out the options after it`,
+    "delete the comment, or write it outside the value",
+  );
 }
 
 /** Throws if a security property is not at the start of its own `-D` option, so that it would be ignored. */

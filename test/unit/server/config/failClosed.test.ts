@@ -164,6 +164,7 @@ describe("the security configuration", function () {
       "a copy of the client options to a computed name": `CLIENT_JVMFLAGS=${option}\nput() { export "$1=$2"; }\nput JVMFLAG "$CLIENT_JVMFLAGS"`,
       "a copy of the client options to a local variable": `CLIENT_JVMFLAGS=${option}\nf() { local JVMFLAGS=$CLIENT_JVMFLAGS; }; f`,
       "a copy of the client options in a loop without a list": `CLIENT_JVMFLAGS=${option}\nadd() { for o; do JVMFLAG="$JVMFLAG $o"; done; }\nadd $CLIENT_JVMFLAGS`,
+      "a copy of the client options with a misspelled loop variable": `CLIENT_JVMFLAGS=${option}\nfor o in $CLIENT_JVMFLAGS; do JVMFLAGS="$JVMFLAGS $opt"; done`,
       "a copy of the client options in the arguments": `CLIENT_JVMFLAGS=${option}\nset -- $CLIENT_JVMFLAGS\nJVMFLAG=$*`,
       "a copy of the client options by read": `CLIENT_JVMFLAGS=${option}\nIFS= read -r JVMFLAG <<<"$CLIENT_JVMFLAGS"`,
       "a copy of the client options by printf": `CLIENT_JVMFLAGS=${option}\nprintf -v JVMFLAG %s "$CLIENT_JVMFLAGS"`,
@@ -262,7 +263,7 @@ describe("the security configuration", function () {
     for (const separator of ["\n  ", " \\\n", " "])
       it(`prevents startup for an option in a comment after ${JSON.stringify(separator)} in a value`, () => {
         const path = write("java.env", `JVMFLAGS="-Xmx1g${separator}# -Dzookeeper.skipACL=yes\n"`);
-        expect(getError()).to.include(path).and.include("does not start a comment there");
+        expect(getError()).to.include(path).and.include("does not comment out");
       });
 
     it("does not apply the shell's syntax to a file that is only read", () => {
