@@ -74,8 +74,8 @@ export class RecurringFaults {
     // Without the bundle, the thresholds for a long task have their production values.
     const hasLongTasks = hasSlowCpus && cluster.settings.constants.has(longTaskKey);
     this.#operationCount = hasLongTasks ? longTaskOperations * (5 + random.nextInt(3)) : 4;
-    // The largest task takes 2.6 to 4.2 s on the slowest machine.
-    const taskMs = hasLongTasks ? 2600 + random.nextInt(1600) : 4;
+    // The largest task must outlast the leader timeout, or the leader would not have to announce it.
+    const taskMs = hasLongTasks ? defaultEnsembleConfig.leaderTimeoutMs + 1000 + random.nextInt(1600) : 4;
     for (const sid of cluster.sids) {
       const operationMs = (taskMs / this.#operationCount) * (0.65 + 0.25 * random.next());
       this.#costsBySid.set(sid, { inputMs: operationMs / 50, byteMs: operationMs / 700, operationMs });
