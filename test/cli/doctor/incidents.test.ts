@@ -52,16 +52,37 @@ describe("zabra doctor during an incident", function () {
   });
 
   /** Resolves when the server serves clients. */
-  async function start(settings: Settings, args: string[] = [], sid = 1): Promise<RunningServer> {
+  async function start(
+    settings: Settings,
+    args: string[] = [],
+    sid = 1,
+    nodeArgs: string[] = [],
+  ): Promise<RunningServer> {
     const [configFile, dataDir] = [`${dir}/zoo${sid}.cfg`, `${dir}/${sid}`];
     const [port] = await findFreePorts(1);
     mkdirSync(dataDir, { recursive: true });
     writeFileSync(`${dataDir}/myid`, String(sid));
     writeConfig(configFile, { dataDir, clientPort: port, "admin.enableServer": false, ...settings });
-    const server = new SpawnedServer([process.execPath, ...zabraArgs, ...args, configFile]);
+    const server = new SpawnedServer([process.execPath, ...nodeArgs, ...zabraArgs, ...args, configFile]);
     processes.push(server);
     await server.waitForReadyLine();
     return { process: server, configFile, dataDir, port };
+  }
+
+  /** Starts a standalone server with a znode, which cannot create a deleted directory again before the doctor runs. */
+  async function startWithoutRepair(settings: Settings): Promise<RunningServer> {
+    const [hook, marker] = [`${dir}/hook.cjs`, `${dir}/started`];
+    writeFileSync(
+      hook,
+      `const fs = require("node:fs");
+      const { mkdir } = fs.promises;
+      fs.promises.mkdir = (...args) => (fs.existsSync("${marker}") ? new Promise(() => {}) : mkdir(...args));
+      require("node:module").syncBuiltinESMExports();`,
+    );
+    const server = await start(settings, [], 1, ["--require", hook]);
+    await createZnode(server, "/a");
+    writeFileSync(marker, "");
+    return server;
   }
 
   async function getMemberSettings(): Promise<Settings> {
@@ -212,16 +233,14 @@ describe("zabra doctor during an incident", function () {
     skipUnless(this, "linux");
     mkdirSync(`${dir}/target`);
     symlinkSync(`${dir}/target`, `${dir}/logs`);
-    const server = await start({ dataLogDir: `${dir}/logs` });
-    await createZnode(server, "/a");
+    const server = await startWithoutRepair({ dataLogDir: `${dir}/logs` });
     rmSync(`${dir}/target/version-2`, { recursive: true });
     expect((await getProblems(server.configFile)).map(({ kind }) => kind)).to.deep.equal(["missing-log"]);
   });
 
   it("reports the deleted dataDir of a server with a separate dataLogDir", async function () {
     skipUnless(this, "linux");
-    const server = await start({ dataLogDir: `${dir}/logs` });
-    await createZnode(server, "/a");
+    const server = await startWithoutRepair({ dataLogDir: `${dir}/logs` });
     for (const path of [`${server.dataDir}/version-2`, server.dataDir]) {
       rmSync(path, { recursive: true });
       const steps = (await getProblems(server.configFile)).map(({ next }) => next);
