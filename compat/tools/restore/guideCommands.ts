@@ -42,7 +42,7 @@ export async function takeBackup(dir: string, adminUrl: string): Promise<{ file:
   return { file, zxid };
 }
 
-/** Restores the `backup` file in `dir` into the running servers, as described in docs/operating.md. */
+/** Restores the `backup` file in `dir` into the running servers, as described in docs/backup.md. */
 export async function restoreOnline(dir: string, adminUrl: string): Promise<void> {
   for (const line of await readGuideCommands("restore")) await runGuideCommand(line, dir, adminUrl);
 }

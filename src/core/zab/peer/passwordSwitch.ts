@@ -12,7 +12,7 @@ import type { PeerIo } from "./peerIo.ts";
 /**
  * Keeps the secret for session passwords the same on all members. The leader switches secret passwords on
  * once every member has announced that it verifies them, and off as soon as one has not. See "Session
- * passwords" in docs/design/ensemble.md.
+ * passwords" in src/core/requests/clients/README.md.
  */
 export class PasswordSwitch {
   readonly #data: Pick<PeerData, "sessionPasswords" | "timeouts">;
