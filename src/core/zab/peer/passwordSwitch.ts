@@ -177,8 +177,8 @@ export class PasswordSwitch {
   #warnAboutSwitch(servers: string): void {
     this.#io.report(
       "warn",
-      "sessions now have ZooKeeper's passwords, which a client can compute from their IDs. The cause is " +
-        `zabra.protectSessions=false, ZooKeeper or an earlier release on ${servers}`,
+      "new and resumed sessions now get ZooKeeper's passwords, which a client can compute from their IDs. " +
+        `The cause is zabra.protectSessions=false, ZooKeeper or an earlier release on ${servers}`,
     );
   }
 }
