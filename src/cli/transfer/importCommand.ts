@@ -262,7 +262,7 @@ export async function runImport({ values, positionals, tokens }: ArgumentsOf<"im
     if (tree.find(desiredState.path) !== noNode) return tree;
     throw new ZabraError(
       `the chroot ${chroot} does not exist`,
-      "correct the connect string, or create the chroot with zabra create -p /",
+      "correct the connect string, or create the chroot with zabra create -p / and the same connect string",
       { code: "FAILED" },
     );
   };
