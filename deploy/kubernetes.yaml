@@ -129,7 +129,7 @@ spec:
       containers:
         - name: zookeeper
           # Replace this with the image that you built from deploy/Dockerfile and pushed.
-          image: registry.example.com/zabra:0.3.0
+          image: registry.example.com/zabra:0.4.0
           # The pod zookeeper-0 is server.1.
           command:
             - sh
