@@ -2,11 +2,11 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
-import { connect } from "node:net";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { SpawnedServer } from "../../test/harness/spawnedServer.ts";
 import { repoRoot } from "../harness/paths.ts";
+import { isListening } from "../harness/server.ts";
 
 /** Returns why Java programs cannot be built on this machine, or null if they can. */
 export function findMissingTool(): string | null {
@@ -55,16 +55,6 @@ export function buildProgram(source: string, outputDir: string): string {
   const flags = ["--release", "17", "-proc:none", "-Xlint:all,-path,-classfile", "-Werror"];
   execFileSync("javac", [...flags, "-cp", jars, "-d", outputDir, sourceFile]);
   return `${outputDir}:${jars}`;
-}
-
-function isListening(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, "127.0.0.1", () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.once("error", () => resolve(false));
-  });
 }
 
 /** Starts a JVM with a small heap, and waits until it listens on `port`. */
