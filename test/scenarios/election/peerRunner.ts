@@ -141,6 +141,8 @@ export class PeerRunner {
           args[0],
           parseFields(args.slice(1), ["ephemeral"]).has("ephemeral"),
         );
+      case "exists":
+        return this.#clients.exists(target, args[0]);
       case "multi":
         return this.#clients.createMany(target, Number(args[0]));
       case "slow-writes":

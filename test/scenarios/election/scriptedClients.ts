@@ -61,6 +61,10 @@ export class ScriptedClients {
     this.#request(name, OpCode.create, { path, data: null, acl: openAcl, flags });
   }
 
+  exists(name: string, path: string): void {
+    this.#request(name, OpCode.exists, { path, watch: false });
+  }
+
   /** Creates ephemeral znodes in one multi. */
   createMany(name: string, count: number): void {
     const record = {
