@@ -80,7 +80,9 @@ const adviceByCode: Readonly<Record<Exclude<HealthCondition["code"], "client_rec
   voters_missing: {
     kind: "member",
     weight: "note",
-    loss: "none, but another failure may stop all writes",
+    loss:
+      "none detected, but an unresponsive server may have data that this leader lacks, and another failure " +
+      "may stop all writes",
     next: "run zabra doctor <zoo.cfg> on each unresponsive server",
   },
   leader_timeout_raised: {

@@ -28,6 +28,8 @@ const copiedDataWarning =
   ". If this data is a copy, skip the next step, because it would make this server join the original " +
   "ensemble";
 
+const outdatedListRisk = "none detected, but an outdated member list can lead to two leaders";
+
 /** Parses an ensemble configuration. Returns null if the data does not contain one. */
 export function parseMembers(data: Uint8Array | null): QuorumConfig | null {
   try {
@@ -73,7 +75,7 @@ export function checkMembership({ ensemble, source }: ServerConfig, tree: Tree):
       cause:
         `${file} has membership version ${formatHex(version)}, but the ensemble has committed version ` +
         `${formatHex(storedConfig.version)}${haveCommonAddress(storedConfig, ensemble.config) ? "" : copiedDataWarning}`,
-      loss: "none, but this member may try to connect to its peers at outdated addresses",
+      loss: outdatedListRisk,
       next: {
         type: "editMembers",
         hint: `replace the server.N lines with these entries, one per line: ${formatServerLines(storedConfig)}`,
@@ -85,7 +87,7 @@ export function checkMembership({ ensemble, source }: ServerConfig, tree: Tree):
       kind: "member",
       weight: "todo",
       cause: `${file} does not refer to the latest member list, ${dynamicFile.path}`,
-      loss: "none, but this member uses an outdated member list",
+      loss: outdatedListRisk,
       next: {
         type: "editMembers",
         hint: `set dynamicConfigFile=${dynamicFile.path} in ${file}, replacing the outdated member list`,
