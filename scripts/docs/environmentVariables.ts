@@ -283,9 +283,8 @@ export const variableGroups: readonly VariableGroup[] = [
     introduction:
       "Add `_FILE` to a name to read the value from a file. A variable such as `ZOO_CFG_admin_idleTimeout` " +
       "sets any other setting, with underscores for dots. Commas, semicolons or spaces separate list entries. " +
-      "The table follows Bitnami's scripts from before June 2026. `ALLOW_EMPTY_PASSWORD` and " +
-      "`ZOO_ADMIN_SERVER_ADDRESS` select the [stricter defaults](containers.md#versions-of-bitnamis-image) of " +
-      "the later scripts.",
+      "The table follows Bitnami's scripts from before June 2026. Some variables select the " +
+      "[stricter defaults](containers.md#versions-of-bitnamis-image) of the later scripts.",
     rows: [
       ["ZOO_SERVER_ID", "`1`", "The server ID."],
       ["ZOO_LOG_LEVEL", "`INFO`", "Log level. `LOG_LEVEL` takes precedence."],

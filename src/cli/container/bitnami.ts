@@ -3,7 +3,6 @@ import type { ConfigDraft } from "./configDraft.ts";
 import { findJaasFiles } from "./credentialFiles.ts";
 import { hasBitnamiMembers } from "./members.ts";
 import {
-  bitnami2026Defaults,
   bitnami2026Variables,
   bitnamiFeatures,
   bitnamiFlags,
@@ -62,8 +61,22 @@ export function listBitnamiVariables(variables: Variables): string[] {
   ];
 }
 
+function listVariablesOf2026(variables: Variables): string[] {
+  return bitnami2026Variables.filter((name) => variables.peek(name) !== undefined);
+}
+
+/** Returns true if both versions of the scripts accept the variables, and none of them names a version. */
+function isVersionUnknown(variables: Variables): boolean {
+  return (
+    listVariablesOf2026(variables).length === 0 &&
+    variables.peek("ALLOW_ANONYMOUS_LOGIN") === undefined &&
+    variables.getFlag("ZOO_ENABLE_AUTH") === true
+  );
+}
+
+/** An unknown version counts as the stricter one, so that the server opens no more than the original. */
 function usesScriptsOf2026(variables: Variables): boolean {
-  return bitnami2026Variables.some((name) => variables.peek(name) !== undefined);
+  return listVariablesOf2026(variables).length > 0 || isVersionUnknown(variables);
 }
 
 /** Returns true if Bitnami's image would give a standalone server no plaintext port. */
@@ -73,7 +86,6 @@ export function isBitnamiTlsOnly(variables: Variables): boolean {
 
 /** Adds the settings of Bitnami's variables. Returns the JAAS file's text, which is empty without SASL. */
 export function applyBitnamiVariables(variables: Variables, draft: ConfigDraft): string {
-  warnAboutMixedVersions(variables);
   draft.applyTable(bitnamiSettings);
   for (const [variable, key] of Object.entries(bitnamiFlags)) {
     const isEnabled = variables.getFlag(variable);
@@ -91,12 +103,22 @@ export function applyBitnamiVariables(variables: Variables, draft: ConfigDraft):
   for (const name of variables.names)
     if (name.startsWith("ZOO_CFG_") && name !== "ZOO_CFG_EXTRA")
       draft.set(name.slice("ZOO_CFG_".length).replaceAll("_", "."), variables.get(name) ?? "", name);
-  if (usesScriptsOf2026(variables)) draft.addDefaults(bitnami2026Defaults);
+  if (usesScriptsOf2026(variables)) draft.addDefaults({ "admin.serverAddress": "127.0.0.1" });
+  // If the version is unknown, a health check in the container may need the AdminServer.
+  if (listVariablesOf2026(variables).length > 0) draft.addDefaults({ "admin.enableServer": "false" });
   return jaasText;
 }
 
-function warnAboutMixedVersions(variables: Variables): void {
-  const newerNames = bitnami2026Variables.filter((name) => variables.peek(name) !== undefined).join(" and ");
+/** Names the defaults of a generated zoo.cfg if the variables fit both versions of the scripts. */
+export function warnAboutAssumedVersion(variables: Variables): void {
+  if (isVersionUnknown(variables))
+    variables.warnings.push(
+      "using the stricter defaults of Bitnami's image of June 2026 because of ZOO_ENABLE_AUTH: clients need " +
+        "SASL, the AdminServer listens only on 127.0.0.1, and a standalone TLS server has no plaintext port. " +
+        "To confirm this, set ALLOW_EMPTY_PASSWORD=no, and ZOO_ENABLE_ADMIN_SERVER=yes if you use the " +
+        "AdminServer. For the older defaults, set ALLOW_ANONYMOUS_LOGIN=no",
+    );
+  const newerNames = listVariablesOf2026(variables).join(" and ");
   if (newerNames === "" || variables.peek("ALLOW_ANONYMOUS_LOGIN") === undefined) return;
   variables.warnings.push(
     `using the defaults of Bitnami's image of June 2026 because of ${newerNames}: the AdminServer needs ` +

@@ -4,8 +4,7 @@
  * confluentinc/kafka-images, libzookeeper.sh and zookeeper-env.sh in bitnami/containers, and the Dockerfile
  * in wurstmeister/zookeeper-docker.
  *
- * Bitnami's tables follow its scripts from before June 2026, unless the container sets one of
- * `bitnami2026Variables`.
+ * Bitnami's tables follow its scripts from before June 2026. bitnami.ts applies the later changes.
  */
 
 export type ImageName = "official" | "Confluent" | "Bitnami" | "wurstmeister";
@@ -132,9 +131,6 @@ export const bitnamiFlags: SettingTable = {
 
 /** The variables that Bitnami's scripts of June 2026 introduced. */
 export const bitnami2026Variables = ["ALLOW_EMPTY_PASSWORD", "ZOO_ADMIN_SERVER_ADDRESS"];
-
-/** The defaults that those scripts changed. They also close the plaintext port with TLS, and require SASL. */
-export const bitnami2026Defaults = { "admin.enableServer": "false", "admin.serverAddress": "127.0.0.1" };
 
 /** A group of settings that a flag enables. */
 export interface Feature {

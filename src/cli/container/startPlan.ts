@@ -3,7 +3,7 @@ import { tryStat } from "../../node/fileQueries.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import type { Environment } from "../../server/config/settingsStore.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { listBitnamiVariables, loadBitnamiFiles } from "./bitnami.ts";
+import { listBitnamiVariables, loadBitnamiFiles, warnAboutAssumedVersion } from "./bitnami.ts";
 import { markRegenerable } from "./configDraft.ts";
 import {
   canOverwrite,
@@ -412,7 +412,10 @@ function planConfigFiles(container: Container, translation: Translation, id: str
   });
   const hasList = list !== null && (list.image === "official" || list.lines.length > 1);
   completeClientPort(translation, { image, id, hasList }, variables);
-  if (images.includes("Bitnami")) warnAboutPlaintextPort(translation, id, variables);
+  if (images.includes("Bitnami")) {
+    warnAboutAssumedVersion(variables);
+    warnAboutPlaintextPort(translation, id, variables);
+  }
   const text = formatGeneratedFile(translation);
   // The official image writes its file only once.
   const contents =

@@ -467,7 +467,7 @@ describe("the container start plan", () => {
       /ignoring ZOOKEEPER_SERVERS, ZOOKEEPER_TLS/,
     ],
     [{ ZOO_SERVERS: "server.1=a:1:2;2181", ZOO_PORT: "2182" }, /ignoring ZOO_PORT, because server.1/],
-    [{ ZOO_ENABLE_AUTH: "yes" }, /anonymous clients can connect/],
+    [{ ...bitnami, ZOO_ENABLE_AUTH: "yes" }, /anonymous clients can connect/],
     [{ ZOO_TLS_CLIENT_KEYSTORE_FILE: "/a" }, /ZOO_TLS_CLIENT_ENABLE is not set/],
     [{ LOG_LEVEL: "verbose" }, /ignoring LOG_LEVEL/],
     [{ ...bitnami, ...confluentMember }, /ZOOKEEPER_SERVERS makes this server a member.*Bitnami image/],
@@ -491,6 +491,7 @@ describe("the container start plan", () => {
     [{ ZOO_ENABLE_QUORUM_AUTH: "yes" }, /requires ZOO_QUORUM_LEARNER_USER/],
     [{ ZOO_SERVER_PASSWORDS_FILE: "/missing" }, /ZOO_SERVER_PASSWORDS_FILE: cannot read/],
     [{ ZOO_TLS_CLIENT_ENABLED: "yes" }, /ZOO_TLS_CLIENT_ENABLED: unknown security/],
+    [{ ZOO_ENABLE_AUTH: "yes" }, /there are no users/],
     [{ ZOO_ENABLE_AUTH: "yes", ALLOW_ANONYMOUS_LOGIN: "no" }, /there are no users/],
     [
       { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USER: "u", ZOO_SERVER_PASSWORD: "p" },
@@ -521,6 +522,7 @@ describe("the container start plan", () => {
   describe("with either version of Bitnami's variables", () => {
     const tls = { ZOO_TLS_CLIENT_ENABLE: "yes", ZOO_PORT_NUMBER: "2182" };
     const newer = { ALLOW_EMPTY_PASSWORD: "yes" };
+    const auth = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "u", ZOO_SERVER_PASSWORDS: "p" };
     const members = { ZOO_SERVER_ID: "1", ZOO_SERVERS: "a:1:2,b:1:2,c:1:2" };
 
     const portCases: readonly (readonly [Env, isOpen: boolean, warning: RegExp | null])[] = [
@@ -534,6 +536,9 @@ describe("the container start plan", () => {
       [{ ...tls, ...newer, ...members }, true, /port 2182 accepts plaintext.*mount a zoo.cfg/],
       [{ ...tls, ...newer, ZOO_SERVERS: "server.1=a:1:2;2182" }, true, /accepts plaintext.*mount a zoo.cfg/],
       [{ ...tls, ...newer, ALLOW_ANONYMOUS_LOGIN: "yes" }, false, /because of ALLOW_EMPTY_PASSWORD/],
+      [{ ...tls, ...auth }, false, /because of ZOO_ENABLE_AUTH.*set ALLOW_ANONYMOUS_LOGIN/],
+      [{ ...tls, ...auth, ALLOW_EMPTY_PASSWORD: "no" }, false, null],
+      [{ ...tls, ...auth, ALLOW_ANONYMOUS_LOGIN: "no" }, true, /port 2182 accepts plaintext/],
     ];
     for (const [env, isOpen, warning] of portCases)
       it(`${isOpen ? "opens" : "closes"} the plaintext port with ${JSON.stringify(env)}`, () => {
@@ -546,6 +551,8 @@ describe("the container start plan", () => {
     const adminCases: readonly (readonly [Env, host: string | undefined])[] = [
       [bitnami, "0.0.0.0"],
       [newer, undefined],
+      [auth, "127.0.0.1"],
+      [{ ...auth, ALLOW_ANONYMOUS_LOGIN: "no" }, "0.0.0.0"],
       [{ ...newer, ZOO_ENABLE_ADMIN_SERVER: "yes" }, "127.0.0.1"],
       [{ ZOO_ADMIN_SERVER_ADDRESS: "::1", ZOO_ENABLE_ADMIN_SERVER: "yes" }, "::1"],
       [{ ...newer, ZOO_MY_ID: "1" }, "0.0.0.0"],
@@ -557,14 +564,14 @@ describe("the container start plan", () => {
         expect(config.admin === null ? undefined : getValue("admin.serverAddress")).to.equal(host);
       });
 
-    it("requires SASL with the user's own JAAS file only in the newer version", () => {
+    it("requires SASL with the user's own JAAS file, except in the older version", () => {
       const file = write("jaas.conf", 'Server { DigestLoginModule required user_u="p"; };');
       const env = { ZOO_ENABLE_AUTH: "yes", JVMFLAGS: `-Djava.security.auth.login.config=${file}` };
       const requiresSasl = (more: Env): boolean =>
         planStart({ ...env, ...more }, getFiles()).files.some(({ contents }) =>
           contents.includes("sessionRequireClientSASLAuth=true"),
         );
-      expect([bitnami, newer].map(requiresSasl)).to.deep.equal([false, true]);
+      expect([bitnami, newer, {}].map(requiresSasl)).to.deep.equal([false, true, true]);
     });
   });
 
