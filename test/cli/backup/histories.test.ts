@@ -20,6 +20,7 @@ import { getBackupRecordPath, readRecord } from "../../../src/cli/backup/catalog
 import { groupHistories } from "../../../src/cli/backup/catalog/histories.ts";
 import {
   describeBackup,
+  formatBackupName,
   listBackups,
   parseBackupTime,
   readCatalog,
@@ -331,6 +332,19 @@ for (const sourceType of ["AdminServer", "dataDir"])
         expect(await collectWarnings(backupsDir, { until: { timeMs } })).to.equal("");
         expect(await collectWarnings(backupsDir, { until: { timeMs: timeMs + 1001 } })).to.include(
           "is later than",
+        );
+      });
+
+    if (sourceType === "AdminServer")
+      it("warns that writes may be missing if --time is between two backups without logs", async () => {
+        await applyWrites(createStep("/app"));
+        const timeMs = Math.floor(Date.now() / 1000) * 1000 - 3_600_000;
+        renameSync(await backUp(), join(backupsDir, formatBackupName(timeMs)));
+        await applyWrites(updateStep("/app", 1));
+        await backUp();
+        expect(await collectWarnings(backupsDir, { until: { timeMs } })).to.equal("");
+        expect(await collectWarnings(backupsDir, { until: { timeMs: timeMs + 60_000 } })).to.match(
+          /no transaction logs cover.*writes in between would be missing/,
         );
       });
 

@@ -47,21 +47,20 @@ export async function chooseBackup(
   const clockWarning = detectClockError(candidates, wallMs());
   if (clockWarning !== null)
     listener.onWarning(`${clockWarning}; backups are ordered by sequence number, not by name`);
-  if (target === undefined || choice.until !== undefined) listener.onWarning(`using ${dir}`);
+  const fallbackTarget =
+    choice.until === undefined && target !== undefined && "timeMs" in target ? target : null;
   // Backup names have a resolution of one second.
-  else if (
-    choice.backup !== candidates[0] ||
-    ("timeMs" in target && target.timeMs <= choice.backup.timeMs + 1000)
-  )
-    listener.onWarning(
-      `no transaction logs cover ${formatRecoveryTarget(target)}; using the last backup before that ` +
-        `point, ${dir}`,
-    );
-  else
+  if (fallbackTarget === null || fallbackTarget.timeMs <= choice.backup.timeMs + 1000)
+    listener.onWarning(`using ${dir}`);
+  else {
+    const time = formatRecoveryTarget(fallbackTarget);
     listener.onSuspect(
-      `${formatRecoveryTarget(target)} is later than the newest backup, ${dir}, so any writes in ` +
-        "between would be missing; omit --time to use that backup",
+      (choice.backup === candidates[0]
+        ? `${time} is later than the newest backup, ${dir}`
+        : `no transaction logs cover ${time}, and the last backup before that time is ${dir}`) +
+        ", so any writes in between would be missing; to use that backup, pass its path without --time",
     );
+  }
   return choice;
 }
 
