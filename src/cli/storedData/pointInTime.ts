@@ -240,7 +240,9 @@ export async function resolveZxidAtTime(
       : `has no data before ${new Date(earliestMs).toISOString()}`;
   throw new ZabraError(
     `${dirs.logs} ${coverageDescription}, so the state at ${new Date(timeMs).toISOString()} is not available`,
-    "choose an older backup or a later time",
+    earliestMs === Infinity
+      ? "omit --time, or choose a source that has transaction logs"
+      : "choose an older backup or a later time",
     { code: "FAILED" },
   );
 }

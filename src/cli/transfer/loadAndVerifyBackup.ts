@@ -187,8 +187,8 @@ async function loadDirectory(
         `has a dataLogDir, pass it with --logs; otherwise pass --logs ${quoteShellArg(location)}`,
     );
   const state = await loadAndVerifyDirectory(directory, dirs, target, listener);
-  // Backup names have a resolution of one second.
-  const endMs = backupTimeMs === null ? wallMs() : backupTimeMs + 1000;
+  // A backup's name omits milliseconds, so only a later transaction shows that it covers more of that second.
+  const endMs = backupTimeMs ?? wallMs();
   if (target !== undefined && "timeMs" in target && target.timeMs > endMs)
     if (!(await findZxidAtTime(dirs, target.timeMs)).hasLaterTxn)
       listener.onSuspect(

@@ -36,6 +36,7 @@ import { createDefaultConnectionArgs } from "../../../src/cli/connection/options
 import { loadState, type StateSource } from "../../../src/cli/transfer/loadAndVerifyBackup.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
+import { waitFor } from "../../harness/poll.ts";
 import { copyRunningServerDir } from "../../harness/runningServerFiles.ts";
 
 const connectionArgs = { ...createDefaultConnectionArgs(), credentials: ["ip:"] };
@@ -325,26 +326,27 @@ for (const sourceType of ["AdminServer", "dataDir"])
         expect(await collectWarnings(sourcePath), sourcePath).to.include("is corrupt");
     });
 
-    if (sourceType === "AdminServer")
-      it("accepts the newest backup's own timestamp as the --time target", async () => {
-        await applyWrites(createStep("/app"));
-        const timeMs = parseBackupTime(basename(await backUp())) ?? 0;
-        expect(await collectWarnings(backupsDir, { until: { timeMs } })).to.equal("");
-        expect(await collectWarnings(backupsDir, { until: { timeMs: timeMs + 1001 } })).to.include(
-          "is later than",
-        );
-      });
+    it("warns about a --time that no log covers, even in the second of a backup", async () => {
+      await applyWrites(createStep("/app"));
+      const backup = await backUp();
+      const timeMs = parseBackupTime(basename(backup)) ?? 0;
+      const warnAt = (offsetMs: number, source = backupsDir) =>
+        collectWarnings(source, { until: { timeMs: timeMs + offsetMs } });
+      expect(await warnAt(999)).to.include("no transaction logs cover");
+      expect(await warnAt(1000)).to.include("is later than the newest backup");
+      if (sourceType === "dataDir") expect(await warnAt(999, backup)).to.include("is later than the data");
+      else expect(await warnAt(0)).to.include("no transaction logs cover");
+    });
 
     if (sourceType === "AdminServer")
-      it("warns that writes may be missing if --time is between two backups without logs", async () => {
+      it("warns about a --time between two backups without logs", async () => {
         await applyWrites(createStep("/app"));
-        const timeMs = Math.floor(Date.now() / 1000) * 1000 - 3_600_000;
+        const timeMs = Date.now() - 3_600_000;
         renameSync(await backUp(), join(backupsDir, formatBackupName(timeMs)));
         await applyWrites(updateStep("/app", 1));
         await backUp();
-        expect(await collectWarnings(backupsDir, { until: { timeMs } })).to.equal("");
-        expect(await collectWarnings(backupsDir, { until: { timeMs: timeMs + 60_000 } })).to.match(
-          /no transaction logs cover.*writes in between would be missing/,
+        expect(await collectWarnings(backupsDir, { until: { timeMs: timeMs + 60_000 } })).to.include(
+          "no transaction logs cover",
         );
       });
 
@@ -543,6 +545,11 @@ for (const sourceType of ["AdminServer", "dataDir"])
         await replaceServer(await backUp());
         await applyWrites(createStep("/second"));
         const until = { timeMs: Date.now() };
+        await waitFor("a later timestamp", () => Date.now() > until.timeMs, {
+          timeoutMs: 1000,
+          intervalMs: 0,
+        });
+        await applyWrites(createStep("/third"));
         const backup = await backUp();
         expect(await collectWarnings(backup, { until })).to.equal("");
         const snapshotDir = join(backup, "version-2");

@@ -47,20 +47,16 @@ export async function chooseBackup(
   const clockWarning = detectClockError(candidates, wallMs());
   if (clockWarning !== null)
     listener.onWarning(`${clockWarning}; backups are ordered by sequence number, not by name`);
-  const fallbackTarget =
-    choice.until === undefined && target !== undefined && "timeMs" in target ? target : null;
+  listener.onWarning(`using ${dir}`);
+  if (target === undefined || choice.until !== undefined) return choice;
+  const time = formatRecoveryTarget(target);
   // Backup names have a resolution of one second.
-  if (fallbackTarget === null || fallbackTarget.timeMs <= choice.backup.timeMs + 1000)
-    listener.onWarning(`using ${dir}`);
-  else {
-    const time = formatRecoveryTarget(fallbackTarget);
-    listener.onSuspect(
-      (choice.backup === candidates[0]
-        ? `${time} is later than the newest backup, ${dir}`
-        : `no transaction logs cover ${time}, and the last backup before that time is ${dir}`) +
-        ", so any writes in between would be missing; to use that backup, pass its path without --time",
-    );
-  }
+  const isAfterNewest = "timeMs" in target && target.timeMs >= candidates[0].timeMs + 1000;
+  listener.onSuspect(
+    isAfterNewest
+      ? `${time} is later than the newest backup, so any writes in between would be missing`
+      : `no transaction logs cover ${time}, so this backup may not have the state at that time`,
+  );
   return choice;
 }
 
@@ -131,8 +127,8 @@ async function chooseBackupInHistory<Backup extends BackupEntry>(
     : backupsNewestFirst.toReversed()) {
     const dirs = await findBackupDirs(backup.dir);
     if (!(await hasLogs(dirs.logs))) continue;
-    if (areTimestampsReliable || (await findZxidAtTime(dirs, timeMs)).hasLaterTxn)
-      return { backup, until: target };
+    const isLater = areTimestampsReliable && backup.timeMs >= timeMs;
+    if (isLater || (await findZxidAtTime(dirs, timeMs)).hasLaterTxn) return { backup, until: target };
   }
   const previousBackup = backupsNewestFirst.find((entry) => entry.timeMs <= timeMs);
   return previousBackup === undefined ? null : { backup: previousBackup, until: undefined };
