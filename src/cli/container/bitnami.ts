@@ -113,10 +113,11 @@ export function applyBitnamiVariables(variables: Variables, draft: ConfigDraft):
 export function warnAboutAssumedVersion(variables: Variables): void {
   if (isVersionUnknown(variables))
     variables.warnings.push(
-      "using the stricter defaults of Bitnami's image of June 2026 because of ZOO_ENABLE_AUTH: clients need " +
-        "SASL, the AdminServer listens only on 127.0.0.1, and a standalone TLS server has no plaintext port. " +
-        "To confirm this, set ALLOW_EMPTY_PASSWORD=no, and ZOO_ENABLE_ADMIN_SERVER=yes if you use the " +
-        "AdminServer. For the older defaults, set ALLOW_ANONYMOUS_LOGIN=no",
+      "using the stricter defaults of Bitnami's image of June 2026 because of ZOO_ENABLE_AUTH. Unless you " +
+        "override them, they require SASL, keep the AdminServer on 127.0.0.1, and close the plaintext port " +
+        "of a standalone TLS server. To confirm this, set ALLOW_EMPTY_PASSWORD=no, and " +
+        "ZOO_ENABLE_ADMIN_SERVER=yes if you use the AdminServer. For the older defaults, set " +
+        "ALLOW_ANONYMOUS_LOGIN=no",
     );
   const newerNames = listVariablesOf2026(variables).join(" and ");
   if (newerNames === "" || variables.peek("ALLOW_ANONYMOUS_LOGIN") === undefined) return;

@@ -213,7 +213,7 @@ export function noteUnreachablePeers(results: readonly PeerProbeResult[]): Findi
       kind: "member",
       weight: "note",
       cause: `the election port of server ${sid} at ${address} is unreachable: ${error}`,
-      loss: "none, but the ensemble may tolerate fewer failures",
+      loss: "none detected, but the ensemble may tolerate fewer failures",
       next:
         problem === "unresolved"
           ? `check the name in server.${sid}, and start that server if it is down. Otherwise, restore DNS, ` +
