@@ -558,7 +558,7 @@ export const commands = {
           "do not ask for confirmation; fail if the source is incomplete, corrupt or ends before --time",
       },
       force: createFlagOption(
-        "restore even if the source is empty, incomplete or corrupt, as long as it is readable",
+        "restore even if the source is empty, incomplete, corrupt or ends before --time, if it is readable",
       ),
       sequenceMax: maxSequenceSkipsOption,
       ...connectionOptions,

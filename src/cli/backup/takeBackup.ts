@@ -144,8 +144,6 @@ async function writeBackup(
     );
     const dataDir = join(dir, "version-2");
     await mkdir(dataDir);
-    // A restore by time relies on the backup having every write that precedes the time in its name.
-    const startMs = wallMs();
     const { state, completeZxid } = isAdminUrl(options.source)
       ? await captureFromAdminServer(options, dataDir, signal, onWarning)
       : await captureFromDataDir(options, dataDir, signal, onWarning);
@@ -160,12 +158,7 @@ async function writeBackup(
     await writeRecord(dir, record);
     await fsyncDirectory(dataDir);
     await fsyncDirectory(dir);
-    return {
-      dir: await renameIntoPlace(dir, backupsDir, startMs),
-      record,
-      zxid: state.zxid,
-      previousCatalog,
-    };
+    return { dir: await renameIntoPlace(dir, backupsDir), record, zxid: state.zxid, previousCatalog };
   } catch (error) {
     await rm(dir, { recursive: true, force: true });
     throw error;
@@ -205,10 +198,10 @@ async function prepareBackupsDir(backupsDir: string, isPrivate: boolean): Promis
  * Renames a directory to its final, timestamped name. If that name is taken, increments the timestamp by one
  * second and retries.
  */
-async function renameIntoPlace(dir: string, backupsDir: string, startMs: number): Promise<string> {
+async function renameIntoPlace(dir: string, backupsDir: string): Promise<string> {
   // Apply the final permissions, because the staging directory was accessible only to its owner.
   await chmod(dir, 0o777 & ~process.umask());
-  for (let timeMs = startMs; ; timeMs += 1000) {
+  for (let timeMs = wallMs(); ; timeMs += 1000) {
     const finalPath = join(backupsDir, formatBackupName(timeMs));
     if (existsSync(finalPath)) continue;
     try {

@@ -5,7 +5,6 @@ import { parseLogName } from "../../core/storage/fileNames.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { PrefetchReader } from "../../core/storage/snapshotReader.ts";
-import { wallMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
@@ -186,16 +185,7 @@ async function loadDirectory(
       `${logs ?? location} has no transaction logs, so the latest writes may be missing. If the server ` +
         `has a dataLogDir, pass it with --logs; otherwise pass --logs ${quoteShellArg(location)}`,
     );
-  const state = await loadAndVerifyDirectory(directory, dirs, target, listener);
-  // A backup's name omits milliseconds, so only a later transaction shows that it covers more of that second.
-  const endMs = backupTimeMs ?? wallMs();
-  if (target !== undefined && "timeMs" in target && target.timeMs > endMs)
-    if (!(await findZxidAtTime(dirs, target.timeMs)).hasLaterTxn)
-      listener.onSuspect(
-        `${formatRecoveryTarget(target)} is later than the data in ${location}; omit --time to use the ` +
-          "latest available state",
-      );
-  return state;
+  return loadAndVerifyDirectory(directory, dirs, target, listener);
 }
 
 /** Loads a directory, and reports a digest mismatch or a backup whose files have changed. */
@@ -214,11 +204,17 @@ async function loadAndVerifyDirectory(
     problem = `${directory} is incomplete: a file was deleted or truncated after the backup was taken`;
   else if (isBackup && record !== null && !(await matchesChecksum(directory, record)))
     problem = `${directory} is corrupt: its files were modified after the backup was taken`;
-  // If the logs end before the target time, the last log may be missing, so check that the backup is
-  // complete.
-  else if (zxid > 0n && target !== undefined && "timeMs" in target)
-    if (!(await findZxidAtTime(dirs, target.timeMs)).hasLaterTxn)
-      problem = checkCompleteness(directory, await loadDataDir(dirs, undefined, listener));
+  // Only a later transaction proves that the logs reach the target time. A copy of a directory can be stale,
+  // whatever its name or age.
+  else if (
+    target !== undefined &&
+    "timeMs" in target &&
+    !(await findZxidAtTime(dirs, target.timeMs)).hasLaterTxn
+  )
+    problem =
+      (zxid > 0n ? checkCompleteness(directory, await loadDataDir(dirs, undefined, listener)) : null) ??
+      `${formatRecoveryTarget(target)} is later than the data in ${directory}, so any writes in between ` +
+        "would be missing. Take a new backup if the server has later writes. If it has been idle, omit --time";
   const state = await loadDataDir(dirs, target, listener);
   if (target === undefined) problem = checkCompleteness(directory, state) ?? problem;
   if (problem !== null) listener.onSuspect(problem);

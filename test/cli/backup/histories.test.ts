@@ -332,11 +332,31 @@ for (const sourceType of ["AdminServer", "dataDir"])
       const timeMs = parseBackupTime(basename(backup)) ?? 0;
       const warnAt = (offsetMs: number, source = backupsDir) =>
         collectWarnings(source, { until: { timeMs: timeMs + offsetMs } });
-      expect(await warnAt(999)).to.include("no transaction logs cover");
+      expect(await warnAt(999)).to.include(
+        sourceType === "dataDir" ? "is later than the data" : "no transaction logs cover",
+      );
       expect(await warnAt(1000)).to.include("is later than the newest backup");
       if (sourceType === "dataDir") expect(await warnAt(999, backup)).to.include("is later than the data");
       else expect(await warnAt(0)).to.include("no transaction logs cover");
     });
+
+    if (sourceType === "dataDir")
+      it("trusts only a later transaction to cover a --time, not a name or the clock", async () => {
+        await applyWrites(createStep("/app"));
+        const until = { timeMs: Date.now() + 1 };
+        const staleBackup = join(backupsDir, formatBackupName(until.timeMs + 5000));
+        renameSync(await backUp(), staleBackup);
+        await waitFor("a later timestamp", () => Date.now() > until.timeMs, {
+          timeoutMs: 1000,
+          intervalMs: 0,
+        });
+        for (const source of [backupsDir, staleBackup, dataDir])
+          expect(await collectWarnings(source, { until }), source).to.include("is later than the data");
+        await applyWrites(updateStep("/app", 1));
+        await backUp();
+        for (const source of [backupsDir, dataDir])
+          expect(await collectWarnings(source, { until }), source).to.equal("");
+      });
 
     if (sourceType === "AdminServer")
       it("warns about a --time between two backups without logs", async () => {

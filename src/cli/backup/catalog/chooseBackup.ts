@@ -53,9 +53,10 @@ export async function chooseBackup(
   // Backup names have a resolution of one second.
   const isAfterNewest = "timeMs" in target && target.timeMs >= candidates[0].timeMs + 1000;
   listener.onSuspect(
-    isAfterNewest
+    (isAfterNewest
       ? `${time} is later than the newest backup, so any writes in between would be missing`
-      : `no transaction logs cover ${time}, so this backup may not have the state at that time`,
+      : `no transaction logs cover ${time}, so this backup may not have the state at that time`) +
+      "; if a server still has those logs, back up its data directory first",
   );
   return choice;
 }
@@ -95,7 +96,7 @@ async function describeCandidate(
 ): Promise<string> {
   const choice = await chooseBackupInHistory(history, target);
   if (choice === null)
-    return `  ${await describeBackup(history[0])} (this history begins after the requested time)`;
+    return `  ${await describeBackup(history[0])} (taken after the requested time, and has no logs to go back to it)`;
   const replayTarget = choice.until;
   const option =
     replayTarget === undefined
@@ -105,8 +106,8 @@ async function describeCandidate(
 }
 
 /**
- * Chooses the backup for a point in time. Prefers a later backup whose logs can be replayed up to that time,
- * and falls back to the last backup taken before that time. Returns null if no backup qualifies.
+ * Chooses the backup for a point in time. Prefers the oldest backup whose logs continue past that time, then
+ * the newest later backup with logs, and then the last backup before that time. Otherwise returns null.
  */
 async function chooseBackupInHistory<Backup extends BackupEntry>(
   backupsNewestFirst: readonly Backup[],
@@ -114,22 +115,21 @@ async function chooseBackupInHistory<Backup extends BackupEntry>(
 ): Promise<BackupChoice<Backup> | null> {
   if (target === undefined || "zxid" in target) return { backup: backupsNewestFirst[0], until: target };
   const { timeMs } = target;
-  // If there is clock skew, ignore the timestamps in the names and use the oldest backup that has a
-  // transaction after the target time.
+  // The names only narrow the search, and only without clock skew. They omit milliseconds.
   const areTimestampsReliable = detectClockError(backupsNewestFirst, wallMs()) === null;
-  // Backup names omit milliseconds, so a backup from the same second may also be later than the target time.
-  const laterBackups = backupsNewestFirst.filter((entry) => entry.timeMs >= timeMs).toReversed();
-  const sameSecondBackups = backupsNewestFirst.filter(
-    (entry) => entry.timeMs < timeMs && timeMs - entry.timeMs < 1000,
+  const candidates = backupsNewestFirst.filter(
+    (entry) => !areTimestampsReliable || entry.timeMs + 1000 > timeMs,
   );
-  for (const backup of areTimestampsReliable
-    ? [...laterBackups, ...sameSecondBackups]
-    : backupsNewestFirst.toReversed()) {
+  let newestWithLogs: Backup | undefined;
+  for (const backup of candidates.toReversed()) {
     const dirs = await findBackupDirs(backup.dir);
     if (!(await hasLogs(dirs.logs))) continue;
-    const isLater = areTimestampsReliable && backup.timeMs >= timeMs;
-    if (isLater || (await findZxidAtTime(dirs, timeMs)).hasLaterTxn) return { backup, until: target };
+    // If the logs are unreadable or begin too late, loading the backup reports that.
+    const position = await findZxidAtTime(dirs, timeMs).catch(() => null);
+    if (position?.hasLaterTxn !== false) return { backup, until: target };
+    newestWithLogs = backup;
   }
+  if (newestWithLogs !== undefined) return { backup: newestWithLogs, until: target };
   const previousBackup = backupsNewestFirst.find((entry) => entry.timeMs <= timeMs);
   return previousBackup === undefined ? null : { backup: previousBackup, until: undefined };
 }
